@@ -20,6 +20,8 @@ type Search = {
   readonly kinds: readonly Software["kind"][]
   /** Pulls the image even if the engine has it, because its tag may have moved. */
   readonly refreshes?: boolean
+  /** It runs in a throwaway environment, which mounts its folder elsewhere. */
+  readonly isDisposable?: boolean
   readonly signal: AbortSignal
 }
 
@@ -35,7 +37,7 @@ export async function findSoftware(
   for (const kind of search.kinds)
     try {
       if (kind === "image") return await findImage(server, definition, search)
-      if (!definition.image) return findInstalled(server, definition)
+      if (!definition.image) return findInstalled(server, definition, search)
     } catch (error) {
       search.signal.throwIfAborted()
       problems.push(
@@ -48,6 +50,7 @@ export async function findSoftware(
 function findInstalled(
   { agentDir }: ServiceServer,
   { engine = "postgresql", version: wanted }: ServiceDefinition,
+  { isDisposable }: Search,
 ): Software {
   const { family } = serviceEngines[engine]
   // Distributions install MariaDB for MySQL, but the two count their versions differently.
@@ -66,7 +69,8 @@ function findInstalled(
         ? `it has only version ${installed.map(({ version }) => version).join(" and ")}; install version ${wanted}, or declare an installed one`
         : `none is installed; install the package ${engine === "mysql" && wanted ? "mysql-server" : services[family].package}`,
     )
-  const closed = process.getuid?.() === 0 ? closedAbove(`${realpathSync(agentDir)}/services`) : []
+  const closed =
+    process.getuid?.() === 0 && !isDisposable ? closedAbove(`${realpathSync(agentDir)}/services`) : []
   if (closed.length > 0)
     throw new Error(
       `it must not run as root, and other users cannot enter ${closed.join(", ")}; allow that with chmod o+x`,

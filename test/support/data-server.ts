@@ -7,8 +7,11 @@ import { Explorations } from "../../src/agent/explorations.ts"
 import { healthyWhileRunning } from "../../src/core/instances/instance-spec.ts"
 import type { Digest } from "../../src/core/model/ids.ts"
 import type { MigrationSummary, SnapshotResult } from "../../src/core/model/migration-trial.ts"
+import type { ProtectionFindings } from "../../src/core/model/protection.ts"
+import type { ServicePolicy } from "../../src/core/model/services.ts"
 import type { InstanceSpec, JobOfKind } from "../../src/core/state/effects.ts"
 import { errorText } from "../../src/lib/error-text.ts"
+import { checkProtection } from "../../src/preflight/databases/check-protection.ts"
 import { runDataJob } from "../../src/preflight/databases/run-data-job.ts"
 import { explore } from "../../src/preflight/exploration/explore.ts"
 import { systemClock } from "../../src/providers/clock/system.ts"
@@ -31,21 +34,23 @@ export class DataServer {
   readonly jobs: DataJobs
   readonly progress: string[] = []
   variables: Record<string, string> = {}
+  services: readonly ServicePolicy[] | undefined
   /** The other applications and regions on this server. */
   neighbours: RunningRegion[] = []
   #digest: Promise<Digest> | undefined
 
-  constructor(dir: string) {
+  constructor(dir: string, engine?: string) {
     this.dir = dir
     this.file = join(dir, "data/shop/production/data/app.db")
     mkdirSync(join(this.file, ".."), { recursive: true })
     chmodSync(dir, 0o711)
-    const access = { artifactsIn: dir, engine: undefined, hidden: [] }
+    const access = { artifactsIn: dir, engine, hidden: [] }
     this.jobs = new DataJobs(
       {
         dir,
         clock: systemClock,
         runningRegions: async () => this.neighbours,
+        protectionRunner: (check, context) => checkProtection(check, { ...context, ...access }),
         dataJobRunner: (job, context) => runDataJob(job, { ...context, ...access }),
       },
       new Explorations(dir, (spec, options) => explore(spec, { ...options, ...access })),
@@ -77,7 +82,7 @@ export class DataServer {
         release: "a".repeat(40),
         digest: await this.#digest,
       },
-      run: { ...run, config: "env" },
+      run: { ...run, config: "env", ...(this.services && { services: this.services }) },
       configuration: { version: 1, values: Object.fromEntries(values) },
     }
   }
@@ -102,6 +107,11 @@ export class DataServer {
       origin: { before: "migration", rollout: 2 },
     } as const
     return this.#run({ kind: "snapshot", ...common, instance: await this.instance(""), ...settings, ...more })
+  }
+
+  async protection(): Promise<ProtectionFindings> {
+    const check = { instance: await this.instance(""), maxSize, saves: true }
+    return this.jobs.checkProtection("shop", check, new AbortController().signal)
   }
 
   /** Resolves with the reason if a restore in place is refused. */

@@ -3,6 +3,7 @@ import { namesDatabase } from "../../core/model/database-scope.ts"
 import { type ServiceName, serviceNames, services } from "../../services/engines.ts"
 import { type ConnectionPart, connectionParts, serviceHost } from "../throwaway/stand-ins.ts"
 import { type SplitUrl, searchPathOf, settingsOf, splitUrl, type UrlSettings } from "./postgres-url.ts"
+import type { Tool, ToolOptions } from "./tool.ts"
 
 type Variables = Readonly<Record<string, string>>
 
@@ -15,7 +16,18 @@ export type Address = Readonly<Record<Exclude<ConnectionPart, "url">, string>> &
   readonly searchPath: string | undefined
   /** Identifies Immunity's own sessions on the server. */
   readonly applicationName?: string | undefined
+  /** The declared service that has the database. */
+  readonly service?: { readonly name: string; readonly programs: Programs } | undefined
 }
+
+/** A `file` is one that the program reads. */
+type Command = readonly ["pg_dump" | "pg_restore" | "psql", ...(string | { readonly file: string })[]]
+
+/** Starts one of PostgreSQL's client programs, which connects to `address`. */
+export type Programs = (
+  command: Command,
+  options: ToolOptions & { readonly address?: Address },
+) => Promise<Tool>
 
 export type Addresses = {
   /** A direct address comes first, and a replica's last. Several may lead to one database. */

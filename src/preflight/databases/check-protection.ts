@@ -11,6 +11,7 @@ import { throwawayFolder } from "../throwaway/folder.ts"
 import type { ServerAccess } from "../throwaway/lend-artifact.ts"
 import { type Address, addressesIn } from "./addresses.ts"
 import { smallBytes } from "./database.ts"
+import { liveServices } from "./declared-databases.ts"
 import { lackOfRoom, withinFreeSpace } from "./disk.ts"
 import { findStores, type Stores, variablesOf, whyNoDatabase } from "./find-databases.ts"
 import { connect } from "./postgres-client.ts"
@@ -23,13 +24,17 @@ type InFolder = Context & { readonly dir: string }
 
 /** Finds what would keep the next migration of an instance's databases from being protected. It changes nothing. */
 export async function checkProtection(check: ProtectionCheck, context: Context): Promise<ProtectionFindings> {
-  const addresses = addressesIn(variablesOf(check.instance)).postgresql
+  const addresses = [
+    ...(await liveServices(check.instance, context)).flatMap(({ address }) => address ?? []),
+    ...addressesIn(variablesOf(check.instance)).postgresql,
+  ]
   const startTimes = (): Promise<readonly (string | undefined)[]> =>
     Promise.all(addresses.map((address) => startTimeOf(address, context.signal)))
   const before = await startTimes()
-  const stores = await findStores(check.instance, context).catch((error: unknown): Stores => {
+  await using cleanup = new AsyncDisposableStack()
+  const stores = await findStores(check.instance, context, cleanup).catch((error: unknown): Stores => {
     context.signal.throwIfAborted()
-    return { databases: [], problems: [errorText(error)], files: [], otherServices: [] }
+    return { services: [], databases: [], problems: [errorText(error)], files: [], otherServices: [] }
   })
   const { gaps, hasRun } = await findGaps(check, stores, context)
   // One of several hosts may be down for good, which matters only if it has left a problem.
@@ -82,7 +87,7 @@ async function copySchemas(instance: InstanceSpec, stores: Stores, context: InFo
   requireRedirectable(instance, stores)
   const onServers = stores.databases.filter(({ engine }) => engine === "postgresql")
   await using opened = new AsyncDisposableStack()
-  opened.use(await openEnvironment(instance, onServers.length > 0 ? ["postgresql"] : [], context))
+  opened.use(await openEnvironment(instance, stores, [], context))
   for (const database of onServers) opened.use(await database.copy(context.dir, "schema", context.signal))
 }
 

@@ -17,6 +17,8 @@ export const smallBytes = 20 * 1024 ** 2
 export type Database = DatabaseScope & {
   readonly bytes: number
   readonly isEmpty: boolean
+  /** The declared service that has it. */
+  readonly service?: string | undefined
   /** The name of its copy on the disposable server, by the variables that lead to it. */
   readonly copies: ReadonlyMap<string, string>
   /** Copies it into the throwaway environment of this folder. */
@@ -41,7 +43,7 @@ export type RestoreContext = {
   /** A private folder. */
   readonly scratch: string
   readonly report: (progress: string) => void
-  /** Calls `load` with a throwaway folder that has a PostgreSQL server, if this machine can provide one. */
+  /** Calls `load` with a throwaway folder that has the servers for copies, if this machine can provide one. */
   readonly tryOnCopy: (bytes: number, load: (dir: string) => Promise<boolean>) => Promise<void>
   readonly signal: AbortSignal
 }
@@ -81,5 +83,8 @@ export function withReferrers(
   for (const name of omitted) for (const { from } of referrers.get(name) ?? []) omitted.add(from)
   return [...omitted]
 }
+
+export const isExternal = ({ engine, service }: Database): boolean =>
+  engine === "postgresql" && service === undefined
 
 export const quoted = (identifier: string): string => `"${identifier.replaceAll('"', '""')}"`

@@ -3,27 +3,31 @@ import { configVariables } from "../../agent/config-variables.ts"
 import type { DataJobContext } from "../../agent/data-jobs.ts"
 import { listOf } from "../../core/model/format-numbers.ts"
 import type { AppName } from "../../core/model/ids.ts"
+import { serviceLogin } from "../../core/model/services.ts"
 import type { InstanceSpec } from "../../core/state/effects.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { services } from "../../services/engines.ts"
+import { familyOf } from "../throwaway/declared-services.ts"
 import type { ServerAccess } from "../throwaway/lend-artifact.ts"
-import { type Addresses, addressesIn } from "./addresses.ts"
+import { type Address, type Addresses, addressesIn } from "./addresses.ts"
 import { type DataFile, listDataFiles } from "./data-files.ts"
 import type { Database } from "./database.ts"
+import { databasesOf, type LiveService, liveServices } from "./declared-databases.ts"
 import { postgresDatabase } from "./postgres.ts"
-import { discover } from "./postgres-discovery.ts"
+import { discover, type LiveDatabase } from "./postgres-discovery.ts"
 import { sqliteDatabase } from "./sqlite.ts"
 
 /** The stores that an instance would use. */
 export type Stores = Pick<Addresses, "otherServices"> & {
+  readonly services: readonly LiveService[]
   readonly databases: readonly Database[]
   /** Why further databases cannot be copied. */
   readonly problems: readonly string[]
   readonly files: readonly DataFile[]
 }
 
-export type StoreContext = Pick<DataJobContext, "app" | "snapshots" | "neighbours" | "signal"> &
-  Pick<ServerAccess, "artifactsIn">
+export type StoreContext = Pick<DataJobContext, "app" | "copiesIn" | "snapshots" | "neighbours" | "signal"> &
+  Pick<ServerAccess, "artifactsIn" | "engine">
 
 const maxSqliteFiles = 10
 
@@ -31,15 +35,25 @@ const maxSqliteFiles = 10
 export const dataHomeOf = (app: AppName, { region }: Pick<InstanceSpec, "region">): string =>
   join("data", app, region)
 
-export const variablesOf = ({
+/** Leaves out the variables of declared services, about which nothing has to be guessed. */
+export function variablesOf({
   run,
   configuration,
-}: Pick<InstanceSpec, "run" | "configuration">): Readonly<Record<string, string>> => ({
-  ...run.env,
-  ...configVariables(configuration),
-})
+}: Pick<InstanceSpec, "run" | "configuration">): Readonly<Record<string, string>> {
+  const declared = (run.services ?? []).flatMap(({ variables }) => Object.keys(variables))
+  return Object.fromEntries(
+    Object.entries({ ...run.env, ...configVariables(configuration) }).filter(
+      ([name]) => !declared.includes(name),
+    ),
+  )
+}
 
-export async function findStores(instance: InstanceSpec, context: StoreContext): Promise<Stores> {
+/** The databases can be used until `cleanup` is disposed of. */
+export async function findStores(
+  instance: InstanceSpec,
+  context: StoreContext,
+  cleanup: AsyncDisposableStack,
+): Promise<Stores> {
   if (process.platform !== "linux") throw new Error("copying databases needs Linux")
   const { app, artifactsIn, snapshots, signal } = context
   const files = await listDataFiles(join(artifactsIn, dataHomeOf(app, instance)))
@@ -49,30 +63,56 @@ export async function findStores(instance: InstanceSpec, context: StoreContext):
     .sort((a, b) => a.name.split("/").length - b.name.split("/").length || b.modifiedAt - a.modifiedAt)
   const databases = sqlite.slice(0, maxSqliteFiles).map(({ name }) => sqliteIn(instance, name, context))
   const addresses = addressesIn(variablesOf(instance))
-  const found = await discover(addresses, {
-    neighbours: context.neighbours,
-    migrated: await snapshots.migratedSchemas(app, instance.region),
-    signal,
-  })
-  const problems = [
-    ...(sqlite.length > maxSqliteFiles
+  const declared = await liveServices(instance, context)
+  const problems =
+    sqlite.length > maxSqliteFiles
       ? [`only ${maxSqliteFiles} of ${sqlite.length} SQLite files can be copied`]
-      : []),
-    ...found.problems,
-  ]
-  for (const [at, live] of found.databases.entries()) {
-    const { database, address } = live
-    const namesakes = found.databases.filter((one) => one.database === database)
-    const name = namesakes.length > 1 ? `${database} (${address.variable})` : database
-    const copyName = namesakes[0] === live ? database : `copy_${at}`
+      : []
+  const inServices: Address[] = []
+  for (const service of declared.filter((one) => familyOf(one) === "postgresql"))
     try {
-      databases.push(await postgresDatabase(live, { name, copyName }, signal))
+      inServices.push(...(await databasesOf(service, context, cleanup)))
     } catch (error) {
       signal.throwIfAborted()
-      problems.push(`${address.variable} cannot be copied as a PostgreSQL database: ${errorText(error)}`)
+      problems.push(`the service ${service.name} cannot be copied: ${errorText(error)}`)
+    }
+  const postgresql = [...inServices, ...addresses.postgresql]
+  const found = await discover(
+    { ...addresses, postgresql },
+    {
+      neighbours: context.neighbours,
+      migrated: await snapshots.migratedSchemas(app, instance.region),
+      signal,
+    },
+  )
+  problems.push(...found.problems)
+  for (const live of found.databases) {
+    try {
+      databases.push(await postgresDatabase(live, namesOf(live, found.databases), signal))
+    } catch (error) {
+      signal.throwIfAborted()
+      problems.push(`${live.address.variable} cannot be copied as a PostgreSQL database: ${errorText(error)}`)
     }
   }
-  return { databases, problems, files, otherServices: addresses.otherServices }
+  const others = declared.flatMap((one) => familyOf(one) ?? []).filter((family) => family !== "postgresql")
+  const otherServices = [...new Set([...others, ...addresses.otherServices])]
+  return { services: declared, databases, problems, files, otherServices }
+}
+
+/** `name` is unique in its region, and `copyName` on its disposable server. */
+function namesOf(
+  live: LiveDatabase,
+  all: readonly LiveDatabase[],
+): { readonly name: string; readonly copyName: string } {
+  const plainName = ({ database, address: { service, variable } }: LiveDatabase): string =>
+    !service ? database : database === serviceLogin ? service.name : variable
+  const { database, address } = live
+  const namesakes = all.filter((one) => plainName(one) === plainName(live))
+  if (address.service) return { name: plainName(live), copyName: database }
+  return {
+    name: namesakes.length > 1 ? `${database} (${address.variable})` : database,
+    copyName: namesakes[0] === live ? database : `copy_${all.indexOf(live)}`,
+  }
 }
 
 /** The file may be missing. */

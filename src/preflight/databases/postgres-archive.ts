@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs"
-import { programOf } from "./postgres-client.ts"
+import type { Programs } from "./addresses.ts"
 import { viewsFileOf } from "./postgres-dump.ts"
 import type { Scope } from "./postgres-scope.ts"
 import { outputOf } from "./tool.ts"
@@ -14,6 +14,9 @@ export type Entry = {
 }
 
 export type Archive = { readonly file: string; readonly entries: readonly Entry[] }
+
+/** The programs that read an archive. Those of an older version than its writer may not be able to. */
+export type Reader = { readonly programs: Programs; readonly signal: AbortSignal }
 
 /** These OIDs are the same in every version. */
 const catalogs = {
@@ -36,10 +39,10 @@ export const archiveFilesOf = (file: string): readonly string[] => [
 
 export async function entriesOf(
   file: string,
-  signal: AbortSignal,
+  { programs, signal }: Reader,
   options = ["--verbose"],
 ): Promise<readonly Entry[]> {
-  const list = await outputOf([programOf("pg_restore"), "--list", ...options, file], { signal })
+  const list = await outputOf(await programs(["pg_restore", "--list", ...options, { file }], { signal }))
   return [...list.matchAll(/^(\d+); (\d+) \d+ ([^\n]*)(?:\n;\tdepends on:([ \d]*))?/gm)].map(
     ([, id, catalog, text = "", dependencies = ""]) => ({
       id: Number(id),
@@ -78,12 +81,12 @@ export type Selection = Pick<Scope, "schemas"> & {
   readonly hasLargeObjects: boolean
 }
 
-export async function selectFrom(file: string, selection: Selection, signal: AbortSignal): Promise<Archive> {
+export async function selectFrom(file: string, selection: Selection, reader: Reader): Promise<Archive> {
   const filter = selection.schemas.map((name) => `--schema=${name}`)
-  const inSchemas = filter.length > 0 ? await entriesOf(file, signal, filter) : []
+  const inSchemas = filter.length > 0 ? await entriesOf(file, reader, filter) : []
   return {
     file,
-    entries: select(await entriesOf(file, signal), new Set(inSchemas.map(({ id }) => id)), selection),
+    entries: select(await entriesOf(file, reader), new Set(inSchemas.map(({ id }) => id)), selection),
   }
 }
 

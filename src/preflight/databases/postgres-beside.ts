@@ -19,9 +19,12 @@ import { requireEqual, rowsIn } from "./postgres-description.ts"
 import type { LiveDatabase } from "./postgres-discovery.ts"
 import { largeObjectDataOf, load } from "./postgres-load.ts"
 import { intactDescription } from "./postgres-plan.ts"
+import { programsOf } from "./postgres-programs.ts"
 import { ownershipIn } from "./postgres-scope.ts"
 import type { Description } from "./postgres-snapshot.ts"
 import { beginTransaction } from "./postgres-transaction.ts"
+
+export const isRestoredBeside = (database: string): boolean => /_restored_\d+_\d+/.test(database)
 
 /** Restores an archive into a new database on the same server, and returns its name. */
 export async function restoreBeside(
@@ -31,7 +34,7 @@ export async function restoreBeside(
   context: RestoreContext,
 ): Promise<string> {
   const { address } = live
-  const description = await intactDescription(file, context.signal)
+  const description = await intactDescription(file, { programs: programsOf(address), signal: context.signal })
   // A name has at most 63 bytes.
   const prefix = new TextDecoder().decode(Buffer.from(live.database).subarray(0, 36), { stream: true })
   const database = `${prefix}_restored_${snapshot.replace("-", "_")}`
@@ -76,7 +79,8 @@ async function fill(
   // An interrupted restore leaves it empty.
   if ((await storageIn(session)).length > 0)
     throw new Error(`the database ${address.database} exists; use it, or drop it first`)
-  const entries = await entriesOf(file, signal)
+  const reader = { programs: programsOf(address), signal }
+  const entries = await entriesOf(file, reader)
   const { roles } = await ownershipIn(session, usage.logins)
   const scope = { schemas: schemasOf(entries), roles, isAlone: true }
   const now = await containersIn(session, scope)
@@ -85,7 +89,7 @@ async function fill(
   const select = (owners: readonly string[] | undefined): Promise<readonly Archive[]> =>
     Promise.all(
       archiveFilesOf(file).map((one) =>
-        selectFrom(one, { ...scope, roles: owners, extensions, hasLargeObjects: true }, signal),
+        selectFrom(one, { ...scope, roles: owners, extensions, hasLargeObjects: true }, reader),
       ),
     )
   const all = await select(undefined)

@@ -1,10 +1,6 @@
 import { existsSync, readFileSync } from "node:fs"
-import { join } from "node:path"
 import pg from "pg"
-import { serverPath } from "../../installation/folders.ts"
-import { pathOf } from "../../services/programs.ts"
 import type { Address } from "./addresses.ts"
-import { outputOf, type ToolOptions } from "./tool.ts"
 
 /** Select only text, booleans, small numbers and arrays of text, which every kind of session returns alike. */
 export type Queries = {
@@ -64,38 +60,19 @@ async function open(address: Address, ssl: pg.ClientConfig["ssl"], signal: Abort
   }
 }
 
-/** The options with which a program of PostgreSQL connects. The password is not among its arguments. */
-export const toolOptions = (address: Address, signal: AbortSignal): ToolOptions => ({
-  signal,
-  env: {
-    PATH: serverPath(),
-    HOME: "/nonexistent",
-    PGHOST: address.host,
-    PGPORT: address.port,
-    PGUSER: address.user,
-    PGPASSWORD: address.password,
-    PGDATABASE: address.database,
-    PGSSLMODE: address.sslMode,
-    ...(address.sslMode.startsWith("verify-") && { PGSSLROOTCERT: rootsOf(address) }),
-    PGCONNECT_TIMEOUT: String(connectTimeoutSeconds),
-    PGAPPNAME: applicationNameOf(address),
-  },
+/** The variables with which a program of PostgreSQL connects. The password is not among its arguments. */
+export const connectionVariables = (address: Address): Readonly<Record<string, string>> => ({
+  HOME: "/nonexistent",
+  PGHOST: address.host,
+  PGPORT: address.port,
+  PGUSER: address.user,
+  PGPASSWORD: address.password,
+  PGDATABASE: address.database,
+  PGSSLMODE: address.sslMode,
+  ...(address.sslMode.startsWith("verify-") && { PGSSLROOTCERT: rootsOf(address) }),
+  PGCONNECT_TIMEOUT: String(connectTimeoutSeconds),
+  PGAPPNAME: applicationNameOf(address),
 })
-
-/** The newest installed version of a program. */
-export function programOf(name: "pg_dump" | "pg_restore" | "psql"): string {
-  const path = (pathOf("postgresql") ?? serverPath())
-    .split(":")
-    .map((folder) => join(folder, name))
-    .find(existsSync)
-  if (path === undefined) throw new Error(`${name} is not installed; install the package postgresql`)
-  return path
-}
-
-/** The major version of the installed programs. */
-export async function programVersion(signal: AbortSignal): Promise<number> {
-  return Number(/\d+/.exec(await outputOf([programOf("pg_dump"), "--version"], { signal }))?.[0])
-}
 
 export const literal = (text: string): string => pg.escapeLiteral(text)
 export const textArray = (texts: readonly string[]): string => `ARRAY[${texts.map(literal)}]::text[]`

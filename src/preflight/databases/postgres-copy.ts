@@ -4,7 +4,14 @@ import type { Activity, DatabaseCopy, Extent } from "./database.ts"
 import { largeTables, storageIn } from "./postgres-catalog.ts"
 import { connect, type Session } from "./postgres-client.ts"
 import { recordFirstState } from "./postgres-compare.ts"
-import { createDatabase, ownSettings, reachCopy, type Source, transfer } from "./postgres-transfer.ts"
+import {
+  copyFolderOf,
+  createDatabase,
+  ownSettings,
+  reachCopy,
+  type Source,
+  transfer,
+} from "./postgres-transfer.ts"
 
 /** Copies a live database into the disposable server of a throwaway folder. */
 export async function copyOf(
@@ -32,7 +39,12 @@ export async function copyOf(
 
   const first = await withSession(async (session) => ({
     names: new Map((await storageIn(session)).map(({ oid, root }) => [oid, root])),
-    compare: await recordFirstState(session, `${sharedInside}/postgresql`, source.roles, omitted),
+    compare: await recordFirstState(
+      session,
+      `${sharedInside}/${copyFolderOf(source)}`,
+      source.roles,
+      omitted,
+    ),
   }))
   const usage = async (): Promise<string> => {
     if (extent === "whole") return ""

@@ -2,9 +2,11 @@ import type { Neighbour } from "../../agent/data-jobs.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { type Address, type Addresses, addressesIn, namesReplica } from "./addresses.ts"
 import { isOwnRelation } from "./postgres-catalog.ts"
-import { connect, programVersion, type Session } from "./postgres-client.ts"
+import { connect, type Session } from "./postgres-client.ts"
 import { filteredTables } from "./postgres-dump.ts"
+import { programsOf } from "./postgres-programs.ts"
 import type { Usage } from "./postgres-scope.ts"
+import { outputOf } from "./tool.ts"
 
 /** One database, however many addresses lead to it. */
 export type LiveDatabase = {
@@ -48,7 +50,7 @@ const oldestVersion = 12
 
 /** Asks the servers which addresses lead to the same database. `problems`: why others cannot be copied. */
 export async function discover(
-  { postgresql, invalid }: Addresses,
+  { postgresql, invalid }: Pick<Addresses, "postgresql" | "invalid">,
   options: DiscoveryOptions,
 ): Promise<{ readonly databases: readonly LiveDatabase[]; readonly problems: readonly string[] }> {
   const { signal } = options
@@ -98,7 +100,8 @@ async function databaseOf(
   const { address, serverId, database, version } = chosen
   if (version < oldestVersion)
     throw new Error(`its server has version ${version}; upgrade it to PostgreSQL ${oldestVersion} or newer`)
-  const installed = await programVersion(signal)
+  const versionLine = await outputOf(await programsOf(address)(["pg_dump", "--version"], { signal }))
+  const installed = Number(/\d+/.exec(versionLine)?.[0])
   if (installed < version)
     throw new Error(
       `its server has version ${version}, and pg_dump only ${installed}; install the package postgresql-${version}`,
@@ -113,6 +116,7 @@ async function databaseOf(
     path: deciding.flatMap(({ path }) => path),
     primary: deciding.map(({ path }) => path[0] ?? ""),
     isSelective: selective.length > 0,
+    isDeclared: address.service !== undefined,
     migrated: migrated[keyOf(chosen)] ?? [],
     neighbours: await usersOf(same, neighbours, signal),
   }
@@ -129,7 +133,10 @@ async function usersOf(
   const users: Usage["neighbours"][number][] = []
   for (const { who, variables } of neighbours)
     for (const address of addressesIn(variables).postgresql) {
-      const alike = own.filter((one) => [one.database, one.address.database].includes(address.database))
+      // All declared services have a database of the same name, but each has its own port.
+      const alike = own
+        .filter((one) => !one.address.service || one.address.port === address.port)
+        .filter((one) => [one.database, one.address.database].includes(address.database))
       if (alike.length === 0) continue
       const found = await examine(address, signal).catch(() => undefined)
       const same = alike.find((one) =>

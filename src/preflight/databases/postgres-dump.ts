@@ -7,9 +7,9 @@ import type { Address } from "./addresses.ts"
 import { quoted } from "./database.ts"
 import { pauseAfter } from "./disk.ts"
 import { isOwnRelation, relations, sqlNameOf } from "./postgres-catalog.ts"
-import { connect, programOf, type Queries, type Session, toolOptions } from "./postgres-client.ts"
+import { connect, type Queries, type Session } from "./postgres-client.ts"
 import { describingSettings, textOf, textsOf } from "./postgres-description.ts"
-import { startTool } from "./tool.ts"
+import { programsOf } from "./postgres-programs.ts"
 
 export type DumpOptions = {
   readonly file: string
@@ -100,15 +100,11 @@ async function refreshedViews(session: Queries): Promise<readonly string[]> {
 }
 
 async function runDump(address: Address, { file, options, signal }: DumpOptions): Promise<void> {
-  const argv = [
-    programOf("pg_dump"),
-    "--format=custom",
-    "--lock-wait-timeout=10s",
-    "--no-subscriptions",
-    ...options,
-  ]
-  const { child, done } = startTool(argv, toolOptions(address, signal))
-  const written = pipeline(child.stdout, throttled, createWriteStream(file, { mode: 0o600 }))
+  const { stdout, done } = await programsOf(address)(
+    ["pg_dump", "--format=custom", "--lock-wait-timeout=10s", "--no-subscriptions", ...options],
+    { address, signal },
+  )
+  const written = pipeline(stdout, throttled, createWriteStream(file, { mode: 0o600 }))
   const [copied, ended] = await Promise.allSettled([written, done])
   // A failure of either side makes the other fail too.
   if (copied.status === "rejected" && !signal.aborted) throw copied.reason

@@ -5,13 +5,15 @@ import {
   type Entry,
   entriesOf,
   extensionsOf,
+  type Reader,
   schemasOf,
   selectFrom,
 } from "./postgres-archive.ts"
-import { connect, programOf } from "./postgres-client.ts"
+import { connect } from "./postgres-client.ts"
 import { type Containers, containersIn } from "./postgres-containers.ts"
 import type { LiveDatabase } from "./postgres-discovery.ts"
 import { requireIsolated, requireUnshared } from "./postgres-obstacles.ts"
+import { programsOf } from "./postgres-programs.ts"
 import { type Ownership, ownershipIn, ownSchemas, type Scope, scopeOf, type Usage } from "./postgres-scope.ts"
 import type { Description } from "./postgres-snapshot.ts"
 import { verifiedDescription } from "./saved-files.ts"
@@ -29,8 +31,9 @@ export type Plan = {
 
 /** Throws if the files are damaged, or if the restore would affect anything that is not the application's. */
 export async function planRestore(live: LiveDatabase, file: string, signal: AbortSignal): Promise<Plan> {
-  const description = await intactDescription(file, signal)
-  const entries = await entriesOf(file, signal)
+  const reader = { programs: programsOf(live.address), signal }
+  const description = await intactDescription(file, reader)
+  const entries = await entriesOf(file, reader)
   await using session = await connect(live.address, signal)
   const ownership = await ownershipIn(session, live.usage.logins)
   const { covered, added } = schemasToReplace(live.usage, ownership, description, entries)
@@ -44,7 +47,7 @@ export async function planRestore(live: LiveDatabase, file: string, signal: Abor
   const scope = scopeOf([...covered, ...added], ownership, live.usage)
   requireUnshared(live.usage, scope)
   await requireIsolated(session, scope)
-  if (!description) await requireOwnEntries(file, scope, signal)
+  if (!description) await requireOwnEntries(file, scope, reader)
 
   const now = await containersIn(session, scope)
   const containers = description?.containers ?? presumedContainers(now, covered, extensionsOf(entries))
@@ -53,7 +56,7 @@ export async function planRestore(live: LiveDatabase, file: string, signal: Abor
   )
   const archives = (hasLargeObjects: boolean): Promise<readonly Archive[]> =>
     Promise.all(
-      archiveFilesOf(file).map((one) => selectFrom(one, { ...scope, extensions, hasLargeObjects }, signal)),
+      archiveFilesOf(file).map((one) => selectFrom(one, { ...scope, extensions, hasLargeObjects }, reader)),
     )
   const { searchPath } = description ?? live
   return { live, scope, description, containers, searchPath, archives }
@@ -89,7 +92,7 @@ function schemasToReplace(
   const strange = ownership.schemas.flatMap(({ name, hasTables, layout }) =>
     hasTables && added.includes(name) && !isUsed(name) && !tenants.has(layout) ? name : [],
   )
-  if (strange.length > 0)
+  if (strange.length > 0 && !usage.isDeclared)
     throw new Error(
       `the schema ${listOf(strange)} is newer than the snapshot, and nothing shows that it is this application's; set the search path in the database's URL, with that schema to have it saved and removed, or without it to leave it as it is`,
     )
@@ -97,13 +100,9 @@ function schemasToReplace(
 }
 
 /** Without a description, nothing would notice that the objects of a former owner are missing from the result. */
-async function requireOwnEntries(
-  file: string,
-  { schemas, roles }: Scope,
-  signal: AbortSignal,
-): Promise<void> {
+async function requireOwnEntries(file: string, { schemas, roles }: Scope, reader: Reader): Promise<void> {
   const select = (owners: readonly string[] | undefined): Promise<Archive> =>
-    selectFrom(file, { schemas, roles: owners, extensions: [], hasLargeObjects: false }, signal)
+    selectFrom(file, { schemas, roles: owners, extensions: [], hasLargeObjects: false }, reader)
   const own = new Set((await select(roles)).entries.map(({ id }) => id))
   const other = (await select(undefined)).entries.find(({ id }) => !own.has(id))
   if (other)
@@ -111,9 +110,12 @@ async function requireOwnEntries(
 }
 
 /** Without a checksum, reading the whole archive shows whether it is damaged. */
-export async function intactDescription(file: string, signal: AbortSignal): Promise<Description | undefined> {
+export async function intactDescription(
+  file: string,
+  { programs, signal }: Reader,
+): Promise<Description | undefined> {
   const description = await verifiedDescription<Description>(file)
-  if (!description) await outputOf([programOf("pg_restore"), "--file=/dev/null", file], { signal })
+  if (!description) await outputOf(await programs(["pg_restore", "--file=/dev/null", { file }], { signal }))
   return description
 }
 

@@ -9,6 +9,8 @@ export type Usage = {
   readonly primary: readonly string[]
   /** It has chosen its schemas, instead of keeping PostgreSQL's default path. */
   readonly isSelective: boolean
+  /** The server is one of its declared services. */
+  readonly isDeclared: boolean
   /** The schemas that its migrations have been seen to change. */
   readonly migrated: readonly string[]
   /** The other applications and regions, each with the schemas on its search path. */
@@ -33,12 +35,12 @@ export type Scope = {
 }
 
 /**
- * The schemas that are shown to be the application's. With the default search path and no known neighbour, those are
- * all that its roles own. Otherwise it must use them or have migrated them.
+ * The schemas that are shown to be the application's. Without a known neighbour, and in a declared service or with the
+ * default search path, those are all that its roles own. Otherwise it must use them or have migrated them.
  */
 export function ownSchemas(usage: Usage, schemas: readonly SchemaFacts[]): readonly string[] {
-  const { path, primary, isSelective, migrated, neighbours } = usage
-  const hasAll = neighbours.length === 0 && !isSelective
+  const { path, primary, isSelective, isDeclared, migrated, neighbours } = usage
+  const hasAll = neighbours.length === 0 && (isDeclared || !isSelective)
   return schemas
     .filter(({ name, isOwned }) => path.includes(name) || migrated.includes(name) || (hasAll && isOwned))
     .filter(({ name }) => primary.includes(name) || userOf(usage, name) === undefined)

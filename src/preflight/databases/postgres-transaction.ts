@@ -7,9 +7,9 @@ import { errorText } from "../../lib/error-text.ts"
 import type { Address } from "./addresses.ts"
 import { UnknownOutcome } from "./database.ts"
 import type { Archive } from "./postgres-archive.ts"
-import { connect, literal, programOf, type Queries, toolOptions } from "./postgres-client.ts"
+import { connect, literal, type Queries } from "./postgres-client.ts"
 import { describingSettings, textOf } from "./postgres-description.ts"
-import { startTool } from "./tool.ts"
+import { programsOf } from "./postgres-programs.ts"
 
 /** One transaction that runs both queries and the scripts of pg_restore. Disposing of it rolls it back. */
 export type Transaction = AsyncDisposable &
@@ -54,10 +54,11 @@ export async function beginTransaction(
   signal: AbortSignal,
 ): Promise<Transaction> {
   const ended = new AbortController()
-  const options = { ...toolOptions(address, AbortSignal.any([signal, ended.signal])), isUrgent: true }
+  const start = programsOf(address)
+  const options = { signal: AbortSignal.any([signal, ended.signal]), isUrgent: true }
   const flags = ["--no-psqlrc", "--quiet", "--no-align", "--tuples-only", "--set=ON_ERROR_STOP=1"]
-  const psql = startTool([programOf("psql"), ...flags], options)
-  const { stdin, stdout } = psql.child
+  const psql = await start(["psql", ...flags], { ...options, address })
+  const { stdin, stdout } = psql
   const marker = randomUUID()
   let receive: (result: string) => void = () => undefined
   // The scripts print results too, and psql would stop if nobody read them.
@@ -78,14 +79,14 @@ export async function beginTransaction(
 
   async function feed({ file, entries }: Archive, more: readonly string[]): Promise<void> {
     await writeFile(scratch, entries.map(({ id }) => `${id};\n`).join(""))
-    const script = startTool(
-      [programOf("pg_restore"), `--use-list=${scratch}`, "--file=-", ...more, file],
+    const script = await start(
+      ["pg_restore", "--use-list", { file: scratch }, "--file=-", ...more, { file }],
       options,
     )
-    const written = pipeline(script.child.stdout, forOlderServers, stdin, { end: false })
+    const written = pipeline(script.stdout, forOlderServers, stdin, { end: false })
     const [fed] = await Promise.allSettled([Promise.race([Promise.all([written, script.done]), psql.done])])
     if (fed.status === "fulfilled") return
-    script.child.kill("SIGKILL")
+    script.kill()
     stdin.end()
     // If psql has failed, its reason explains the broken pipe.
     await psql.done

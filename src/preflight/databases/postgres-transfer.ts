@@ -1,15 +1,17 @@
 import { closeSync, openSync } from "node:fs"
 import { mkdtemp, rm } from "node:fs/promises"
 import { join } from "node:path"
+import { folderOf, standInPassword } from "../throwaway/declared-services.ts"
 import { standInName } from "../throwaway/stand-ins.ts"
 import { serviceFolder } from "../throwaway/throwaway.ts"
 import type { Address } from "./addresses.ts"
 import { quoted } from "./database.ts"
 import { archiveFilesOf } from "./postgres-archive.ts"
 import type { Storage } from "./postgres-catalog.ts"
-import { connect, literal, programOf, type Session, toolOptions } from "./postgres-client.ts"
+import { connect, literal, type Session } from "./postgres-client.ts"
 import { dump, givingWay } from "./postgres-dump.ts"
 import { withSearchPath } from "./postgres-load.ts"
+import { programsOf } from "./postgres-programs.ts"
 import { ownershipIn } from "./postgres-scope.ts"
 import { outputOf } from "./tool.ts"
 
@@ -32,6 +34,10 @@ export const ownSettings = {
 }
 const ownOptions = Object.entries(ownSettings).map(([name, value]) => `-c ${name}=${value}`)
 
+/** Each declared service has a disposable server of its own, and all external databases share one. */
+export const copyFolderOf = ({ live: { service } }: Source): string =>
+  service ? folderOf(service.name) : "postgresql"
+
 /** Connects to the disposable server of a throwaway folder. `address` is that of the copy. */
 export async function reachCopy(
   source: Source,
@@ -40,15 +46,17 @@ export async function reachCopy(
   signal: AbortSignal,
 ): Promise<{ readonly address: Address; readonly observer: Session }> {
   // A socket's path has at most 107 bytes, so its folder is named by a descriptor.
-  const sockets = cleanup.adopt(openSync(serviceFolder(dir, "postgresql"), "r"), closeSync)
+  const sockets = cleanup.adopt(openSync(serviceFolder(dir, copyFolderOf(source)), "r"), closeSync)
   const address = {
     ...source.address,
     host: `/proc/${process.pid}/fd/${sockets}`,
     port: "5432",
+    password: standInPassword,
     sslMode: "disable",
   }
   // A session in the copy itself would keep a command from dropping it.
-  const observer = cleanup.use(await connect({ ...address, user: "postgres", database: standInName }, signal))
+  const elsewhere = address.service ? { database: "postgres" } : { user: "postgres", database: standInName }
+  const observer = cleanup.use(await connect({ ...address, ...elsewhere }, signal))
   return { address, observer }
 }
 
@@ -138,10 +146,10 @@ async function restoreSections(
 ): Promise<void> {
   const without = ["owner", "privileges", "tablespaces", "publications", "security-labels", "comments"]
   const options = [...without.map((part) => `--no-${part}`), ...sections.map((name) => `--section=${name}`)]
-  const env = { ...toolOptions(to, signal).env, PGOPTIONS: ownOptions.join(" ") }
+  const start = programsOf(to)
+  const connection = { address: to, env: { PGOPTIONS: ownOptions.join(" ") }, signal }
   for (const file of files)
-    await outputOf([programOf("pg_restore"), "--dbname=", "--single-transaction", ...options, file], {
-      env,
-      signal,
-    })
+    await outputOf(
+      await start(["pg_restore", "--dbname=", "--single-transaction", ...options, { file }], connection),
+    )
 }

@@ -52,6 +52,7 @@ export async function postgresDatabase(
   return {
     ...scopeWith(scope),
     bytes,
+    service: address.service?.name,
     isEmpty: storage.length === 0,
     copies: new Map(live.variables.map((variable) => [variable, copyName])),
     async copy(dir, extent, limit) {

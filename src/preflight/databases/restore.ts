@@ -24,8 +24,10 @@ type Target = { readonly database: Database; readonly file: string }
 export async function checkRestore(job: JobOfKind<"restore-check">, context: Context): Promise<void> {
   using held = context.snapshots.hold(context.app, job.snapshot)
   await using folder = throwawayFolder(context.copiesIn)
-  const within = await contextIn(folder.dir, job, context)
-  const targets = await targetsOf(held, job, context)
+  await using cleanup = new AsyncDisposableStack()
+  const stores = await findStores(job.instance, context, cleanup)
+  const within = await contextIn(folder.dir, job, stores, context)
+  const targets = await targetsOf(held, job, stores, context)
   requireRoom(
     context.copiesIn,
     sumOf(targets, ({ database }) => database.bytes),
@@ -45,8 +47,10 @@ export async function restoreSnapshot(job: JobOfKind<"restore-snapshot">, contex
   try {
     using held = snapshots.hold(app, job.snapshot)
     await using folder = throwawayFolder(context.copiesIn)
-    const within = await contextIn(folder.dir, job, context)
-    const targets = await targetsOf(held, job, context)
+    await using cleanup = new AsyncDisposableStack()
+    const stores = await findStores(job.instance, context, cleanup)
+    const within = await contextIn(folder.dir, job, stores, context)
+    const targets = await targetsOf(held, job, stores, context)
     if (!job.inPlace) {
       for (const { database, file } of targets) {
         report(`Restoring ${database.name}`)
@@ -89,8 +93,12 @@ export async function restoreSnapshot(job: JobOfKind<"restore-snapshot">, contex
   }
 }
 
-async function targetsOf(held: HeldSnapshot, job: Job, context: Context): Promise<readonly Target[]> {
-  const stores = await findStores(job.instance, context)
+async function targetsOf(
+  held: HeldSnapshot,
+  job: Job,
+  stores: Stores,
+  context: Context,
+): Promise<readonly Target[]> {
   const inPlace = job.kind === "restore-check" || job.inPlace
   return (await held.read()).databases.map((saved, at) => ({
     database:
@@ -125,7 +133,12 @@ function serverDatabaseFor(
   )
 }
 
-async function contextIn(dir: string, { instance }: Job, context: Context): Promise<RestoreContext> {
+async function contextIn(
+  dir: string,
+  { instance }: Job,
+  stores: Stores,
+  context: Context,
+): Promise<RestoreContext> {
   const { copiesIn, report, signal } = context
   const scratch = join(dir, "scratch")
   await mkdir(scratch, { mode: 0o700 })
@@ -137,7 +150,14 @@ async function contextIn(dir: string, { instance }: Job, context: Context): Prom
       await using opened = new AsyncDisposableStack()
       try {
         requireRoom(copiesIn, 2 * bytes)
-        opened.use(await openEnvironment(instance, ["postgresql"], { ...context, dir: folder.dir }))
+        opened.use(
+          await openEnvironment(
+            instance,
+            { ...stores, services: stores.services.filter(({ address }) => address) },
+            [],
+            { ...context, dir: folder.dir },
+          ),
+        )
       } catch (error) {
         return report(`Skipped, because ${errorText(error)}`)
       }

@@ -12,7 +12,7 @@ import { type Launch, Runner } from "../throwaway/runner/runner.ts"
 import { openThrowaway, type Throwaway } from "../throwaway/throwaway.ts"
 import { addressesIn } from "./addresses.ts"
 import { copySmallFiles, hasOtherChanges, listDataFiles } from "./data-files.ts"
-import type { Database, DatabaseCopy, Extent } from "./database.ts"
+import { type Database, type DatabaseCopy, type Extent, isExternal } from "./database.ts"
 import { dataHomeOf, type Stores, variablesOf } from "./find-databases.ts"
 
 export type RunOptions = ServerAccess & {
@@ -44,14 +44,10 @@ const maxIdle: Duration = 120_000
 /** Runs `instance.run.start` in a throwaway environment, on copies of the databases and with the real secrets. */
 export async function runOnCopies(instance: InstanceSpec, options: RunOptions): Promise<Run> {
   const { app, dir, stores, extentOf, signal } = options
-  const hasPostgres = stores.databases.some((one) => one.engine === "postgresql")
-  const hasRedis = stores.otherServices.includes("redis") && pathOf("redis") !== undefined
-  const started: readonly ServiceName[] = [
-    ...(hasPostgres ? ["postgresql" as const] : []),
-    ...(hasRedis ? ["redis" as const] : []),
-  ]
+  const addresses = addressesIn(variablesOf(instance))
+  const hasRedis = addresses.otherServices.includes("redis") && pathOf("redis") !== undefined
   await using cleanup = new AsyncDisposableStack()
-  const throwaway = cleanup.use(await openEnvironment(instance, started, options))
+  const throwaway = cleanup.use(await openEnvironment(instance, stores, hasRedis ? ["redis"] : [], options))
   const home = join(dir, dataHomeOf(app, instance))
   await copySmallFiles(stores.files, home)
   const copies: DatabaseCopy[] = []
@@ -62,9 +58,7 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
   if (throwaway.isImage) for (const { kind, path } of files) if (kind === "folder") await chmod(path, 0o777)
 
   const { configuration: _, ...spec } = instance
-  const redirected = addressesIn(variablesOf(instance)).redirect(
-    new Map(stores.databases.flatMap((database) => [...database.copies])),
-  )
+  const redirected = addresses.redirect(new Map(stores.databases.flatMap((database) => [...database.copies])))
   // An application that reads its configuration from the agent cannot reach it from here.
   const isGiven = ([name]: readonly [string, string]): boolean =>
     spec.run.config === "env" || name in spec.run.env
@@ -73,7 +67,7 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
   const task = {
     ...spec,
     id: "release",
-    secretEnv,
+    secretEnv: { ...secretEnv, ...throwaway.variablesOf(stores.services) },
     run: { ...spec.run, env: { ...env, IMMUNITY_CACHE_NAMESPACE: spec.release } },
   } as const
   const runner = new Runner(throwaway.compute, options)
@@ -83,9 +77,13 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
   const databases: DatabaseChange[] = []
   for (const copy of copies) databases.push(await copy.compare())
   const used = new Set(throwaway.connections().map(({ service }) => service))
-  if (hasPostgres) used.delete("postgresql")
+  if (stores.databases.some(isExternal)) used.delete("postgresql")
+  const empty = throwaway
+    .called()
+    .filter(({ name }) => !stores.databases.some(({ service }) => service === name))
   const gaps = [
     ...[...used].map((service) => `its effect on ${services[service].title} was not tried`),
+    ...empty.map(({ name }) => `its effect on the service ${name} was not tried`),
     ...(hasOtherChanges(files, await listDataFiles(home))
       ? ["it changes other files in the data folders, which were not examined"]
       : []),
@@ -99,15 +97,21 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
   }
 }
 
-/** A throwaway environment in which the release of an instance can run. */
+/** A throwaway environment in which the release of an instance can run, with empty servers for its stores. */
 export async function openEnvironment(
   { digest }: InstanceSpec,
-  started: readonly ServiceName[],
+  { services: declared, databases }: Stores,
+  others: readonly ServiceName[],
   { dir, engine, hidden, artifactsIn }: ServerAccess & { readonly dir: string },
 ): Promise<Throwaway & { readonly isImage: boolean }> {
   const artifact = await lendArtifact(digest, artifactsIn, dir)
-  const requests = started.map((name) => ({ name }))
-  return { ...(await openThrowaway({ dir, engine, hidden, services: requests, ...artifact })), ...artifact }
+  const requests = [...(databases.some(isExternal) ? ["postgresql" as const] : []), ...others].map(
+    (name) => ({ name }),
+  )
+  return {
+    ...(await openThrowaway({ dir, engine, hidden, declared, services: requests, ...artifact })),
+    ...artifact,
+  }
 }
 
 async function runAndSampleLocks(

@@ -17,7 +17,8 @@ export async function takeSnapshot(
   job: JobOfKind<"snapshot">,
   context: Context,
 ): Promise<Omit<SnapshotResult, "snapshots">> {
-  const stores = await findStores(job.instance, context)
+  await using cleanup = new AsyncDisposableStack()
+  const stores = await findStores(job.instance, context, cleanup)
   const { databases, problems, otherServices } = stores
   // The first release command of a region may be what creates its SQLite file.
   const isFirst = job.isFirst && problems.length === 0 && otherServices.every((name) => name === "redis")

@@ -17,7 +17,7 @@ import { type Activity, type Database, type RestoreContext, type Saved, UnknownO
 import { requireRoom } from "./disk.ts"
 import { describeFiles, verifiedDescription } from "./saved-files.ts"
 import type { SqliteOperations } from "./sqlite-main.ts"
-import { outputOf } from "./tool.ts"
+import { outputOf, startTool } from "./tool.ts"
 
 /** SQLite blocks its caller, so each operation has a process of its own. */
 async function run<Name extends keyof SqliteOperations>(
@@ -28,7 +28,7 @@ async function run<Name extends keyof SqliteOperations>(
   const main = join(import.meta.dirname, `sqlite-main${extname(import.meta.filename)}`)
   const argv = [process.execPath, "--no-warnings", main, name, JSON.stringify(args)]
   const env = { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE }
-  return JSON.parse(await outputOf(argv, { env, signal, isUrgent: name !== "compare" }))
+  return JSON.parse(await outputOf(startTool(argv, { env, signal, isUrgent: name !== "compare" })))
 }
 
 const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0

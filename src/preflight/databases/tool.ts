@@ -1,7 +1,8 @@
-import { type ChildProcessByStdio, spawn } from "node:child_process"
+import { spawn } from "node:child_process"
 import { existsSync } from "node:fs"
 import type { Readable, Writable } from "node:stream"
 import { lowerSessionPriority, lowPriority } from "../../agent/low-priority.ts"
+import type { ProgramEnd } from "./program-server.ts"
 
 export type ToolOptions = {
   readonly env?: Readonly<Record<string, string | undefined>>
@@ -12,7 +13,9 @@ export type ToolOptions = {
 
 /** `done` rejects with its first error. Later lines may quote rows. */
 export type Tool = {
-  readonly child: ChildProcessByStdio<Writable, Readable, Readable>
+  readonly stdin: Writable
+  readonly stdout: Readable
+  readonly kill: () => void
   readonly done: Promise<void>
 }
 
@@ -32,30 +35,31 @@ export function startTool(argv: readonly string[], { env = {}, isUrgent, signal 
   })
   const done = new Promise<void>((resolve, reject) => {
     child.on("error", (error) => signal.aborted || reject(error))
-    child.on("close", (code, killedBy) => {
-      const lines = errors.split("\n")
-      const first = lines.find((one) => /\berror:/i.test(one)) ?? lines[0]
-      // The cause of pg_dump's failure and the server's hint have lines of their own.
-      const cause = /^(?:pg_dump: \w+: Error message from server|HINT): +(.*)/m.exec(errors)?.[1]
-      const line = (cause === undefined ? first : `${first} (${cause})`)?.replaceAll("ERROR:  ", "")
-      if (code === 0) resolve()
-      else
-        reject(
-          signal.aborted
-            ? signal.reason
-            : new Error(line?.slice(0, 300) || `${argv[0]} ended with ${killedBy ?? code}`),
-        )
-    })
+    child.on("close", (code, killedBy) =>
+      code === 0 ? resolve() : reject(failureOf(argv, { status: killedBy ?? code, errors }, signal)),
+    )
   })
   // The caller may await something else first.
   done.catch(() => undefined)
-  return { child, done }
+  return { stdin: child.stdin, stdout: child.stdout, kill: () => void child.kill("SIGKILL"), done }
 }
 
-/** Runs a program to its end, and returns its output. */
-export async function outputOf(argv: readonly string[], options: ToolOptions): Promise<string> {
-  const { child, done } = startTool(argv, options)
-  child.stdin.end()
-  const [chunks] = await Promise.all([child.stdout.toArray(), done])
+export function failureOf(
+  [program]: readonly string[],
+  { status, errors }: ProgramEnd,
+  signal: AbortSignal,
+): unknown {
+  const lines = errors.split("\n")
+  const first = lines.find((one) => /\berror:/i.test(one)) ?? lines[0]
+  // The cause of pg_dump's failure and the server's hint have lines of their own.
+  const cause = /^(?:pg_dump: \w+: Error message from server|HINT): +(.*)/m.exec(errors)?.[1]
+  const line = (cause === undefined ? first : `${first} (${cause})`)?.replaceAll("ERROR:  ", "")
+  return signal.aborted ? signal.reason : new Error(line?.slice(0, 300) || `${program} ended with ${status}`)
+}
+
+/** Waits for the end of a program, and returns its output. */
+export async function outputOf({ stdin, stdout, done }: Tool): Promise<string> {
+  stdin.end()
+  const [chunks] = await Promise.all([stdout.toArray(), done])
   return Buffer.concat(chunks).toString()
 }

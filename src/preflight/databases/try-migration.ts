@@ -32,7 +32,8 @@ const isLarge = ({ bytes }: Database): boolean => bytes > smallBytes
 
 /** Runs a release command on copies of the databases, and reports its effects. Throws with the reason if it cannot. */
 export async function tryMigration(job: Job, context: Context): Promise<MigrationSummary> {
-  const stores = await findStores(job.instance, context)
+  await using cleanup = new AsyncDisposableStack()
+  const stores = await findStores(job.instance, context, cleanup)
   if (stores.databases.every(({ isEmpty }) => isEmpty))
     throw new Error(whyNoDatabase(stores) ?? (stores.problems.join("; ") || "the database has no tables yet"))
   requireRedirectable(job.instance, stores)

@@ -14,7 +14,7 @@ import { throwawayFolder } from "../throwaway/folder.ts"
 import { splice } from "../throwaway/gateway.ts"
 import { lendArtifact, type ServerAccess } from "../throwaway/lend-artifact.ts"
 import { openThrowaway, selfSigned } from "../throwaway/throwaway.ts"
-import { startRelease } from "./start-release.ts"
+import { servicesOf, startRelease } from "./start-release.ts"
 
 export type ReleaseBrowserOptions = Pick<BrowserEnvironment, "priority" | "signal"> & ServerAccess
 
@@ -67,9 +67,11 @@ export class ReleaseBrowser implements AsyncDisposable {
       hidden,
       isImage: lent.some(({ isImage }) => isImage),
       readable: lent.flatMap(({ readable }) => readable),
+      signal,
+      declared: servicesOf(release),
       services: services.map((name) => ({ name })),
     })
-    const started = await startRelease(throwaway.compute, release, { dir, url: this.#settings.url, signal })
+    const started = await startRelease(throwaway, release, { dir, url: this.#settings.url, signal })
     await using front = started.url.startsWith("https:") ? await withTls(started.address) : undefined
     const timeLimitMs = recordingTime(this.#settings) * timeFactor
     const site: Site = {

@@ -1,9 +1,10 @@
 import { logPath } from "../../agent/job-records.ts"
 import { failingLine } from "../../agent/log-file.ts"
 import type { ExploredRelease } from "../../core/model/exploration.ts"
-import type { Compute } from "../../ports/compute.ts"
+import type { ServicePolicy } from "../../core/model/services.ts"
 import { get } from "../throwaway/runner/get.ts"
 import { type Launch, Runner } from "../throwaway/runner/runner.ts"
+import type { Throwaway } from "../throwaway/throwaway.ts"
 
 type Options = { readonly dir: string; readonly url: string; readonly signal: AbortSignal }
 
@@ -14,18 +15,27 @@ const prepareTimeoutMs = 180_000
  * the application insists on it.
  */
 export async function startRelease(
-  compute: Compute,
+  { compute, variablesOf }: Throwaway,
   release: ExploredRelease & { readonly name: string },
   { dir, url, signal }: Options,
 ): Promise<{ readonly address: string; readonly url: string }> {
   const { name, run } = release
   // Both releases get the same names, which a page may show.
   const runner = new Runner(compute, { dir, app: "explore", signal })
+  const own = { ...run.env, ...variablesOf(run.services) }
+  // Another release must migrate the data that this one uses, also if only one of them declares its server.
+  const connected = ({ env, services }: ExploredRelease["run"]): typeof env => ({
+    ...env,
+    ...Object.fromEntries(
+      Object.entries(variablesOf(services)).map(([key, value]) => [key, own[key] ?? value]),
+    ),
+    ...variablesOf(run.services),
+  })
   const launchOf = (id: string, { digest, run }: ExploredRelease, start: string): Launch => ({
     id,
     region: "explore",
     digest,
-    run: { ...run, start },
+    run: { ...run, start, env: connected(run) },
   })
   const failure = async (id: string, problem: string): Promise<Error> =>
     new Error(`${problem} in the throwaway environment: ${await failingLine(logPath(dir, id))}`)
@@ -49,4 +59,13 @@ export async function startRelease(
   const secure = `https://${hostname}`
   const { location } = (await get(address, "/", headers)).headers
   return { address, url: protocol === "http:" && String(location).startsWith(secure) ? secure : url }
+}
+
+/** The declared services that `startRelease` needs. */
+export function servicesOf({
+  run: { services = [] },
+  migratedBy,
+}: ExploredRelease): readonly ServicePolicy[] {
+  const others = migratedBy?.run.services ?? []
+  return [...services, ...others.filter((other) => !services.some(({ name }) => name === other.name))]
 }

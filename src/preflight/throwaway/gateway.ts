@@ -1,9 +1,10 @@
 // Runs inside an environment's network. A container mounts only this file, so it imports nothing but Node's modules.
 
 import { once } from "node:events"
-import { appendFileSync, chmodSync, mkdirSync, readFileSync } from "node:fs"
+import { appendFileSync, chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { connect, createServer, type Socket } from "node:net"
 import { dirname } from "node:path"
+import { setTimeout } from "node:timers/promises"
 import { TLSSocket } from "node:tls"
 
 /** Where an environment sees the folder that it shares with the outside. */
@@ -11,14 +12,22 @@ export const sharedInside = "/run/throwaway"
 /** A `GatewaySettings`, and one line for each connection: the service and the address at which it was called. */
 export const [settingsFile, connectionsFile] = ["gateway.json", "connections"]
 
+/** The socket in the folder of a declared service. */
+export const declaredSocket = "server.sock"
+
+export type Route = {
+  readonly service: string
+  /** A port, or the path of a socket. */
+  readonly at: number | string
+  /** Absent: any address. */
+  readonly host?: string
+  readonly socket: string
+  readonly tlsRequest?: string | undefined
+}
+
 export type GatewaySettings = {
-  readonly routes: readonly {
-    readonly service: string
-    readonly port: number
-    readonly usualSockets: readonly string[]
-    readonly socket: string
-    readonly tlsRequest: string | undefined
-  }[]
+  /** The first match decides. */
+  readonly routes: readonly Route[]
   readonly tls: { readonly key: string; readonly cert: string } | undefined
 }
 
@@ -32,16 +41,23 @@ export function splice(one: Socket, other: Socket): void {
 }
 
 /**
- * Forwards the usual addresses of services to their sockets, and records each attempt, also for a service that does
+ * Forwards the addresses of services to their sockets, and records each attempt, also for a service that does
  * not run. A client of the socket `entrance` sends a port as two bytes, and is connected to it at `instanceHost`.
  */
-export async function runGateway(entrance: string, instanceHost: string): Promise<void> {
+export async function runGateway(
+  entrance: string,
+  instanceHost: string,
+  instancePort?: number,
+): Promise<void> {
   const { routes, tls } = JSON.parse(
     readFileSync(`${sharedInside}/${settingsFile}`, "utf8"),
   ) as GatewaySettings
-  for (const { service, port, usualSockets, socket, tlsRequest } of routes) {
+  for (const [at, candidates] of Map.groupBy(routes, (route) => route.at)) {
     const forward = async (client: Socket): Promise<void> => {
       const address = client.localAddress?.replace("::ffff:", "") ?? "a Unix socket"
+      const route = candidates.find(({ host = address }) => host === address)
+      if (!route) return void client.destroy()
+      const { service, socket, tlsRequest } = route
       appendFileSync(`${sharedInside}/${connectionsFile}`, `${service} ${address}\n`)
       const start = tlsRequest === undefined ? undefined : await readBytes(client, tlsRequest.length / 2)
       if (tls && start?.toString("hex") === tlsRequest && start) {
@@ -51,12 +67,25 @@ export async function runGateway(entrance: string, instanceHost: string): Promis
       if (start) client.unshift(start)
       splice(client, connect(socket))
     }
-    for (const address of [port, ...usualSockets]) await listen(address, forward)
+    if (at !== instancePort) await listen(at, forward)
   }
   await listen(`${sharedInside}/${entrance}`, async (client) => {
     const port = (await readBytes(client, 2)).readUInt16BE()
     splice(client, connect({ port, host: instanceHost, allowHalfOpen: true }))
   })
+}
+
+/** Gives the server that shares this network a socket in a folder, and creates `ready` there once it listens. */
+export async function runBridge(folder: string, host: string, port: number): Promise<void> {
+  await listen(`${folder}/${declaredSocket}`, async (client) =>
+    splice(client, connect({ host, port, allowHalfOpen: true })),
+  )
+  for (; ; await setTimeout(100)) {
+    const attempt = connect(port, host)
+    const isOpen = await once(attempt, "connect").catch(() => false)
+    attempt.destroy()
+    if (isOpen) return writeFileSync(`${folder}/ready`, "")
+  }
 }
 
 async function listen(address: number | string, serve: (client: Socket) => Promise<void>): Promise<void> {

@@ -1,9 +1,13 @@
 import { existsSync } from "node:fs"
-import { chmod, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises"
+import { chmod, readFile, rename, rm, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { diagnose } from "../../agent/diagnosis/diagnose.ts"
+import { type ServiceEngine, serviceEngines, serviceLogin } from "../../core/model/services.ts"
 import { type Service, type ServiceName, services } from "../../services/engines.ts"
+import { findProgram } from "../../services/runtime.ts"
+import { scripts } from "../../services/scripts.ts"
+import { type PlacedService, serverSettings, standInPassword } from "./declared-services.ts"
 import { sharedInside } from "./gateway.ts"
 import { standInName } from "./stand-ins.ts"
 
@@ -16,18 +20,25 @@ export type ServiceRequest = {
   readonly sql?: string | undefined
 }
 
+/** A running server, by its folder on this machine. */
+export type Server = {
+  readonly folder: string
+  readonly title: string
+  /** Its output if it has ended, for a server that runs no script. */
+  readonly lastOutput?: () => Promise<string | undefined>
+}
+
+export type Script = { readonly command: readonly string[]; readonly env: Readonly<Record<string, string>> }
+
 const timeoutMs = 180_000
 const isPlainName = (name: string): boolean => /^\w[\w.-]{0,62}$/.test(name)
 
-/** Prepares a service's folder below `shared`, and returns the shell code that runs it in the environment. */
-export async function prepareService(shared: string, request: ServiceRequest): Promise<string> {
+/** Prepares the folder of a server that accepts any login, and returns the script that runs it. */
+export async function prepareService(folder: string, request: ServiceRequest): Promise<Script> {
   const { name, sql: statements = "" } = request
   const { server, socket, sql }: Service = services[name]
   const databases = [...(request.databases ?? []).filter(isPlainName), standInName]
   const users = [...(request.users ?? []).filter(isPlainName), standInName]
-  const folder = join(shared, name)
-  await mkdir(folder)
-  await chmod(folder, 0o777)
   const creations = [
     ...users.map((user) => sql?.createUser?.(user)),
     ...databases.map((database) => sql?.createDatabase(database)),
@@ -37,43 +48,92 @@ export async function prepareService(shared: string, request: ServiceRequest): P
     await chmod(join(folder, file), 0o644)
   }
   const client = sql ? `${sql.client} ${sql.systemDatabase}` : "true"
-  return `export SOCKETS=${sharedInside}/${name}; umask 022; exec >"$SOCKETS/log" 2>&1
+  const command = commandFor(name, {
+    server,
+    probe: `[ -S "$SOCKETS/${socket}" ] && ${client}`,
+    prepare: `${sql ? `${client} <"$SOCKETS/create.sql"; ${sql.client} ${databases[0]} <"$SOCKETS/load.sql"` : ""}
+chmod 777 "$SOCKETS/${socket}"`,
+    client: sql && `${sql.client} ${databases[0]}`,
+  })
+  return { command, env: {} }
+}
+
+/** `args` give up durability for speed. */
+const disposable: Partial<Record<ServiceName, { readonly args: string; readonly client: string }>> = {
+  postgresql: {
+    args: "-F --autovacuum=off --full_page_writes=off --max_wal_size=256MB",
+    client: `PGPASSWORD="$PASSWORD" psql -qAt -h "$SOCKETS" -p "$PORT" -U ${serviceLogin}`,
+  },
+  mysql: {
+    args: "--loose-innodb-log-file-size=16M --innodb-flush-log-at-trx-commit=0",
+    client: `MYSQL_PWD="$PASSWORD" $(command -v mariadb || echo mysql) --no-defaults -N --socket="$SOCKETS/server.sock" -u ${serviceLogin}`,
+  },
+}
+
+/** Runs a declared engine with the code that a region uses, so that it has the same login, locale and features. */
+export function declaredScript(service: PlacedService, engine: ServiceEngine): Script {
+  const { family } = serviceEngines[engine]
+  const { initialize, populate, serve, probe } = scripts[family]
+  const { env, args } = serverSettings(service)
+  const programs = `PROGRAMS=$(${findProgram(service.definition)}); PROGRAMS=\${PROGRAMS%/*}`
+  const command = commandFor(service.folder, {
+    server: `(${programs}; set -e -- ${disposable[family]?.args ?? ""} "$@"; umask 077
+${initialize}
+(${populate}
+)
+: >created; ${serve})`,
+    probe: `[ -e created ] && (${programs}; ${probe}) >/dev/null 2>&1`,
+    // A copy reaches PostgreSQL at the socket of its usual port.
+    prepare: `ln -s server.sock "$SOCKETS/${services[family].socket}"`,
+    client: disposable[family]?.client,
+  })
+  const own = { PASSWORD: standInPassword, BIND: "127.0.0.1", PORT: String(service.ownPort) }
+  return { command: [...command, "service", ...args], env: { TZ: "UTC", ...env, ...own } }
+}
+
+type Steps = Readonly<Record<"server" | "probe" | "prepare", string>> & {
+  readonly client: string | undefined
+}
+
+const commandFor = (folder: string, { server, probe, prepare, client }: Steps): readonly string[] => [
+  "sh",
+  "-c",
+  `export SOCKETS=${sharedInside}/${folder}; umask 022; exec >"$SOCKETS/log" 2>&1
 cd "$(mktemp -d)" && export HOME="$PWD" TMPDIR="$PWD"
 { ${server}; touch "$SOCKETS/ended"; } &
-until [ -S "$SOCKETS/${socket}" ] && ${client} </dev/null; do [ ! -e "$SOCKETS/ended" ] || exit; sleep 0.1; done
-${sql ? `${client} <"$SOCKETS/create.sql"; ${sql.client} ${databases[0]} <"$SOCKETS/load.sql"` : ""}
-chmod 777 "$SOCKETS/${socket}"; touch "$SOCKETS/ready"
-${sql ? queryLoop(`${sql.client} ${databases[0]}`) : "wait"}`
-}
+until ${probe} </dev/null; do [ ! -e "$SOCKETS/ended" ] || exit; sleep 0.1; done
+${prepare}; touch "$SOCKETS/ready"
+${client ? queryLoop(client) : "wait"}`,
+]
 
 /** Only the environment has the client, so a query and its result pass through files. */
 const queryLoop = (client: string): string =>
   `cd "$SOCKETS"; while sleep 0.1; do [ ! -e query ] || { ${client} <query >rows; rm query; mv rows result; }; done`
 
 /** Runs SQL in the first database of a service, and returns the rows as text. One query runs at a time. */
-export async function queryService(shared: string, name: ServiceName, sql: string): Promise<string> {
-  const file = (base: string): string => join(shared, name, base)
+export async function queryService(server: Server, sql: string): Promise<string> {
+  const file = (base: string): string => join(server.folder, base)
   await writeFile(file("next"), sql)
   await chmod(file("next"), 0o644)
   await rename(file("next"), file("query"))
-  await awaitFile(shared, name, "result")
+  await awaitFile(server, "result")
   const rows = await readFile(file("result"), "utf8")
   await rm(file("result"))
   return rows
 }
 
-/** Resolves once the script of `prepareService` accepts connections. */
-export const awaitService = (shared: string, name: ServiceName): Promise<void> =>
-  awaitFile(shared, name, "ready")
+/** Resolves once it accepts connections. */
+export const awaitService = (server: Server): Promise<void> => awaitFile(server, "ready")
 
-async function awaitFile(shared: string, name: ServiceName, awaited: string): Promise<void> {
-  const file = (base: string): string => join(shared, name, base)
+async function awaitFile(server: Server, awaited: string): Promise<void> {
+  const file = (base: string): string => join(server.folder, base)
   const deadline = performance.now() + timeoutMs
   while (!existsSync(file(awaited))) {
-    if (existsSync(file("ended")) || performance.now() > deadline) {
-      const log = await readFile(file("log"), "utf8").catch(() => "")
+    const output = await server.lastOutput?.()
+    if (output !== undefined || existsSync(file("ended")) || performance.now() > deadline) {
+      const log = output ?? (await readFile(file("log"), "utf8").catch(() => ""))
       throw new Error(
-        `the disposable ${services[name].title} does not respond: ${diagnose(log)?.line ?? "no output"}`,
+        `the disposable ${server.title} does not respond: ${diagnose(log)?.line ?? "no output"}`,
       )
     }
     await setTimeout(50)

@@ -13,7 +13,8 @@ import { throwawayFolder } from "./folder.ts"
 import { findNamespaces } from "./namespaces.ts"
 import type { ServiceRequest } from "./service-script.ts"
 import { connectionStandIn, serviceHost } from "./stand-ins.ts"
-import { openThrowaway, ThrowawayUnavailable } from "./throwaway.ts"
+import { openThrowaway } from "./throwaway.ts"
+import { ThrowawayUnavailable } from "./unavailable.ts"
 
 process.env.PATH += `:${resolve("node_modules/.cache/mongodb/bin")}`
 

@@ -1,32 +1,60 @@
-import { generateKeyPairSync } from "node:crypto"
-import { existsSync, readFileSync, realpathSync } from "node:fs"
+import { generateKeyPairSync, randomUUID } from "node:crypto"
+import { existsSync, realpathSync } from "node:fs"
 import { chmod, mkdir, writeFile } from "node:fs/promises"
-import { basename, extname, join } from "node:path"
-import { setTimeout } from "node:timers/promises"
+import { join } from "node:path"
 import { artifactFolder } from "../../agent/artifacts.ts"
 import { issueCertificate } from "../../agent/trust/certificate.ts"
+import { describeService, type ServicePolicy } from "../../core/model/services.ts"
 import { containerProviders } from "../../installation/container-providers.ts"
-import { engineFile, keyIn, toolPath } from "../../installation/folders.ts"
+import { toolPath } from "../../installation/folders.ts"
 import { localProviders } from "../../installation/local-providers.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Compute } from "../../ports/compute.ts"
 import type { ContainerSpec } from "../../ports/containers.ts"
-import { Sidecars } from "../../providers/containers/index.ts"
-import { withOwnNode } from "../../providers/containers/own-node.ts"
-import { type ServiceName, serviceNames, services } from "../../services/engines.ts"
-import { pathOf } from "../../services/programs.ts"
+import type { SharedNetwork } from "../../providers/containers/allowlist.ts"
+import { type ServiceName, services } from "../../services/engines.ts"
+import { pathOf, pathWith } from "../../services/programs.ts"
+import type { Software } from "../../services/records.ts"
+import { findSoftware } from "../../services/software.ts"
+import {
+  type DeclaredService,
+  familyOf,
+  type PlacedService,
+  placed,
+  serverSettings,
+  unreachableVariables,
+  variablesIn,
+} from "./declared-services.ts"
 import { Entrances } from "./entrances.ts"
-import { connectionsFile, type GatewaySettings, settingsFile, sharedInside } from "./gateway.ts"
-import { findNamespaces, isolated } from "./namespaces.ts"
+import {
+  connectionsFile,
+  declaredSocket,
+  type GatewaySettings,
+  settingsFile,
+  sharedInside,
+} from "./gateway.ts"
+import { findNamespaces, isolated, type Namespaces } from "./namespaces.ts"
 import { layersOf, programFolders } from "./program-folders.ts"
 import { removeEnvironment } from "./removal.ts"
-import { awaitService, prepareService, queryService, type ServiceRequest } from "./service-script.ts"
-import { serviceHost } from "./stand-ins.ts"
+import { type Connection, connectionsIn, routesTo, wasCalled } from "./routes.ts"
+import {
+  awaitService,
+  declaredScript,
+  prepareService,
+  queryService,
+  type Script,
+  type Server,
+  type ServiceRequest,
+} from "./service-script.ts"
+import { type ModuleCall, sidecarsOf, startModule } from "./sidecars.ts"
 import { Supervisor } from "./supervisor.ts"
+import { ThrowawayUnavailable } from "./unavailable.ts"
 
 export type ThrowawayOptions = {
   /** From `throwawayFolder`, with the artifacts to run. It has one environment at a time. */
   readonly dir: string
+  readonly declared?: readonly DeclaredService[] | undefined
+  /** The servers that stand in for external ones. */
   readonly services: readonly ServiceRequest[]
   /** Whether the releases are images. */
   readonly isImage: boolean
@@ -36,25 +64,25 @@ export type ThrowawayOptions = {
   readonly hidden?: readonly string[] | undefined
   /** Further folders that are visible read-only, even inside a hidden one. */
   readonly readable?: readonly string[] | undefined
+  /** Ends the download of an image. */
+  readonly signal?: AbortSignal | undefined
 }
-
-/** `isAtStandIn`: the application used the address of `connectionStandIn`, instead of one of its own. */
-export type Connection = { readonly service: ServiceName; readonly isAtStandIn: boolean }
 
 /** Disposing of it removes its instances, services and data. */
 export type Throwaway = AsyncDisposable & {
   /** Starts instances and tasks inside, with empty data folders. Their addresses are reachable from this machine. */
   readonly compute: Compute
-  /** The attempts so far, also those to services that were not requested. */
+  /** The variables that lead to the declared services of the same names. */
+  readonly variablesOf: (services: readonly ServicePolicy[] | undefined) => Readonly<Record<string, string>>
+  /** The declared services that have been called so far. */
+  readonly called: () => readonly ServicePolicy[]
+  /** The other attempts, at the usual addresses of engines, also those to servers that were not requested. */
   readonly connections: () => readonly Connection[]
-  /** Runs SQL in a requested service, and returns the rows as text; undefined if there are no services. */
+  /** Runs SQL in the first server of an engine, and returns the rows as text; undefined if there is none. */
   readonly query: (service: ServiceName, sql: string) => Promise<string | undefined>
 }
 
-/** The environment was not started. The message says what to install. */
-export class ThrowawayUnavailable extends Error {}
-
-const gatewayTimeoutMs = 60_000
+const pullTimeoutMs = 600_000
 /** Like a published port, this address does not reach a container's server that listens only on 127.0.0.1. */
 const containerAddress = "127.77.0.2"
 
@@ -64,14 +92,23 @@ export async function openThrowaway(options: ThrowawayOptions): Promise<Throwawa
   opening.defer(() => removeEnvironment(options.dir))
   const shared = await createSharedFolder(options)
   const environment = new Environment(options, shared, opening)
-  for (const request of options.services) await environment.startService(request)
-  const compute = await (options.isImage ? environment.forContainers() : environment.forProcesses())
-  for (const { name } of options.services) await awaitService(shared, name)
+  const declared = placed(options.declared ?? [])
+  const servers: (readonly [ServiceName | undefined, Server])[] = []
+  for (const service of declared) servers.push([familyOf(service), await environment.startDeclared(service)])
+  for (const request of options.services)
+    servers.push([request.name, await environment.startStandIn(request)])
+  const compute = await (options.isImage ? environment.forContainers(declared) : environment.forProcesses())
+  for (const [, server] of servers) await awaitService(server)
   const opened = opening.move()
   return {
     compute,
+    variablesOf: (wanted = []) => variablesIn(declared, wanted, options.isImage),
+    called: () => declared.filter((service) => wasCalled(shared, service)),
     connections: () => connectionsIn(shared),
-    query: (service, sql) => queryService(shared, service, sql),
+    async query(service, sql) {
+      const [, server] = servers.find(([family]) => family === service) ?? []
+      return server && queryService(server, sql)
+    },
     [Symbol.asyncDispose]: () => opened.disposeAsync(),
   }
 }
@@ -85,6 +122,8 @@ export function openUnisolated({ dir, isImage, engine }: ThrowawayOptions): Thro
     : opened.use(new Supervisor(dir, []))
   return {
     compute,
+    variablesOf: unreachableVariables,
+    called: () => [],
     connections: () => [],
     query: async () => undefined,
     [Symbol.asyncDispose]: () => opened.disposeAsync(),
@@ -94,19 +133,20 @@ export function openUnisolated({ dir, isImage, engine }: ThrowawayOptions): Thro
 const sharedFolder = (dir: string): string => join(dir, "environment", "shared")
 
 /** The folder with the socket of a disposable server. */
-export const serviceFolder = (dir: string, service: ServiceName): string => join(sharedFolder(dir), service)
+export const serviceFolder = (dir: string, folder: string): string => join(sharedFolder(dir), folder)
 
 /** Every user inside may write to it. Outside, only its owner can enter the folder above. */
-async function createSharedFolder({ dir, isImage, services: requests }: ThrowawayOptions): Promise<string> {
+async function createSharedFolder({
+  dir,
+  isImage,
+  declared = [],
+  services: requests,
+}: ThrowawayOptions): Promise<string> {
   const shared = sharedFolder(dir)
   await mkdir(shared, { recursive: true, mode: 0o700 })
   await chmod(shared, 0o777)
   const settings: GatewaySettings = {
-    routes: serviceNames.map((service) => {
-      const { port, usualSockets = [], socket, tlsRequest } = services[service]
-      const path = `${sharedInside}/${service}/${socket}`
-      return { service, port, usualSockets: isImage ? [] : usualSockets, socket: path, tlsRequest }
-    }),
+    routes: routesTo(placed(declared), isImage),
     tls: requests.some(({ name }) => services[name].tlsRequest) ? await selfSigned() : undefined,
   }
   await writeFile(join(shared, settingsFile), JSON.stringify(settings))
@@ -125,15 +165,6 @@ export async function selfSigned(): Promise<NonNullable<GatewaySettings["tls"]>>
   }
 }
 
-function connectionsIn(shared: string): readonly Connection[] {
-  const lines = new Set(readFileSync(join(shared, connectionsFile), "utf8").split("\n"))
-  return [...lines].flatMap((line) =>
-    serviceNames
-      .filter((service) => line.startsWith(`${service} `))
-      .map((service) => ({ service, isAtStandIn: line === `${service} ${serviceHost}` })),
-  )
-}
-
 class Environment {
   readonly #options: ThrowawayOptions
   readonly #shared: string
@@ -148,14 +179,50 @@ class Environment {
     if (process.platform !== "linux") throw new ThrowawayUnavailable("isolation needs Linux")
   }
 
-  async startService(request: ServiceRequest): Promise<void> {
-    const script = await prepareService(this.#shared, request)
+  async startDeclared(service: PlacedService): Promise<Server> {
+    const { name, definition } = service
+    const server = {
+      folder: await this.#createFolder(service.folder),
+      title: `service ${name} (${describeService(definition)})`,
+    }
+    const software = service.software ?? (await this.#findSoftware(service))
+    if (definition.engine) {
+      const script = declaredScript(service, definition.engine)
+      await (software.kind === "image"
+        ? this.#runInImage(script, software.id)
+        : this.#runHere(script, pathWith(software.path), service.folder))
+      return server
+    }
+    if (software.kind !== "image") throw new Error(`the service ${name} has neither an engine nor an image`)
+    const { id: image, volumes } = software
+    const network = await this.#startNetwork(image, [{ name, host: containerAddress }], {
+      call: ["runBridge", `${sharedInside}/${service.folder}`, containerAddress, definition.port],
+      creates: join(server.folder, declaredSocket),
+    })
+    const sidecars = await sidecarsOf(this.#place)
+    const id = await sidecars.startImage({ image, volumes, network, ...serverSettings(service) })
+    return { ...server, lastOutput: () => sidecars.lastOutput(id) }
+  }
+
+  #findSoftware({ definition }: ServicePolicy): Promise<Software> {
+    const { dir, engine, isImage, signal = AbortSignal.timeout(pullTimeoutMs) } = this.#options
+    const kinds = isImage ? (["image", "program"] as const) : (["program", "image"] as const)
+    return findSoftware({ agentDir: dir, engine: async () => engine }, definition, {
+      kinds,
+      signal,
+      isDisposable: true,
+    }).catch((error: unknown) => Promise.reject(new ThrowawayUnavailable(errorText(error))))
+  }
+
+  async startStandIn(request: ServiceRequest): Promise<Server> {
     const { title, package: name, image, programs } = services[request.name]
+    const server = { folder: await this.#createFolder(request.name), title }
+    const script = await prepareService(server.folder, request)
     const PATH = pathOf(request.name)
     const namespaces = this.#namespaces
     if (PATH !== undefined && "asNobody" in namespaces) {
-      const env = { PATH, TMPDIR: `${sharedInside}/${request.name}` }
-      return (await this.#supervised()).call("runService", [...namespaces.asNobody, "sh", "-c", script], env)
+      await this.#runHere(script, PATH, request.name)
+      return server
     }
     const missing =
       PATH !== undefined && "missing" in namespaces
@@ -164,12 +231,35 @@ class Environment {
     const { engine } = this.#options
     if (engine === undefined)
       throw new ThrowawayUnavailable(PATH === undefined ? `${missing}, or Docker or Podman` : missing)
-    const sidecars = await this.#sidecars(engine)
-    await sidecars
-      .start({ image, user: "65534:65534", command: ["sh", "-c", script], mounts: [this.#sharedMount] })
-      .catch((error: unknown) => {
-        throw new ThrowawayUnavailable(`${missing}. Its image ${image} did not start: ${errorText(error)}`)
-      })
+    await this.#runInImage(script, image).catch((error: unknown) => {
+      throw new ThrowawayUnavailable(`${missing}. Its image ${image} did not start: ${errorText(error)}`)
+    })
+    return server
+  }
+
+  async #createFolder(name: string): Promise<string> {
+    const folder = join(this.#shared, name)
+    await mkdir(folder)
+    await chmod(folder, 0o777)
+    return folder
+  }
+
+  async #runHere({ command, env }: Script, PATH: string, folder: string): Promise<void> {
+    const argv = [...this.#requireNamespaces().asNobody, ...command]
+    await (await this.#supervised()).call("runService", argv, {
+      ...env,
+      PATH,
+      TMPDIR: `${sharedInside}/${folder}`,
+    })
+  }
+
+  async #runInImage(script: Script, image: string): Promise<void> {
+    await (await sidecarsOf(this.#place)).start({
+      ...script,
+      image,
+      user: "65534:65534",
+      mounts: [this.#sharedMount],
+    })
   }
 
   async forProcesses(): Promise<Compute> {
@@ -182,36 +272,38 @@ class Environment {
   }
 
   /** Each container shares the network of its own gateway, which has only loopback. */
-  async forContainers(): Promise<Compute> {
-    const { dir, engine: socket } = this.#options
-    if (socket === undefined) throw new ThrowawayUnavailable("an image needs Docker or Podman")
-    const sidecars = await this.#sidecars(socket)
+  async forContainers(declared: readonly PlacedService[]): Promise<Compute> {
+    const { dir, engine: socket } = this.#place
     const gateways = new Map<string, readonly [entrance: string, port: number]>()
-    const source = join(import.meta.dirname, `gateway${extname(import.meta.filename)}`)
-    const at = `/.gateway.m${basename(source).endsWith(".ts") ? "ts" : "js"}`
-    const networkOf = async ({ image, port, about }: ContainerSpec): Promise<string> => {
+    const networkOf = ({ image, port, about }: ContainerSpec): Promise<SharedNetwork> => {
       const entrance = `container-${gateways.size}`
       gateways.set(about.instance, [entrance, port])
-      const { command, mounts } = withOwnNode(
-        `import("${at}").then(({ runGateway }) => runGateway("${entrance}", "${containerAddress}"))`,
-      )
-      const id = await sidecars.start({
-        image,
-        command,
-        mounts: [...mounts, { source, at, writable: false }, this.#sharedMount],
-        ownAddress: containerAddress,
+      return this.#startNetwork(image, declared, {
+        call: ["runGateway", entrance, containerAddress, port],
+        creates: join(this.#shared, entrance),
       })
-      for (const deadline = performance.now() + gatewayTimeoutMs; ; await setTimeout(50)) {
-        if (existsSync(join(this.#shared, entrance))) return id
-        if (performance.now() > deadline)
-          throw new ThrowawayUnavailable(
-            "isolation needs a container engine that shares this machine's files",
-          )
-      }
     }
     const artifacts = artifactFolder(join(dir, "artifacts"))
     const { compute } = await containerProviders({ dir, artifacts, path: toolPath(), socket, networkOf })
     return this.#withEntrances(compute, (id) => gateways.get(id))
+  }
+
+  /** Starts a container with only loopback, in which a function of the gateway runs. */
+  async #startNetwork(
+    image: string,
+    names: readonly Pick<PlacedService, "name" | "host">[],
+    call: Omit<ModuleCall, "module">,
+  ): Promise<SharedNetwork> {
+    const source = join(this.#options.dir, "environment", `hosts-${randomUUID()}`)
+    const lines = names.map(({ name, host }) => `${host} ${name}\n`)
+    await writeFile(
+      source,
+      `127.0.0.1 localhost\n::1 localhost\n${lines.join("")}${containerAddress} throwaway\n`,
+    )
+    await chmod(source, 0o644)
+    const module = join(import.meta.dirname, "gateway")
+    const id = await startModule(this.#place, { image, mounts: [this.#sharedMount] }, { ...call, module })
+    return { id, hosts: { source, at: "/etc/hosts", writable: false } }
   }
 
   #withEntrances(
@@ -237,8 +329,7 @@ class Environment {
 
   async #supervised(): Promise<Supervisor> {
     if (this.#supervisor) return this.#supervisor
-    const namespaces = this.#namespaces
-    if ("missing" in namespaces) throw new ThrowawayUnavailable(namespaces.missing)
+    const namespaces = this.#requireNamespaces()
     const { dir, hidden = [], readable = [] } = this.#options
     const root = join(dir, "environment", "root")
     await mkdir(root)
@@ -251,11 +342,15 @@ class Environment {
     return this.#supervisor
   }
 
-  async #sidecars(engine: string): Promise<Sidecars> {
-    const { dir } = this.#options
-    // The cleaner finds the containers by these two files.
-    await writeFile(join(dir, engineFile), engine)
-    return new Sidecars(engine, keyIn(dir))
+  #requireNamespaces(): Namespaces {
+    if ("missing" in this.#namespaces) throw new ThrowawayUnavailable(this.#namespaces.missing)
+    return this.#namespaces
+  }
+
+  get #place(): { readonly dir: string; readonly engine: string } {
+    const { dir, engine } = this.#options
+    if (engine === undefined) throw new ThrowawayUnavailable("an image needs Docker or Podman")
+    return { dir, engine }
   }
 
   get #sharedMount() {

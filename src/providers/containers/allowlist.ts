@@ -132,8 +132,11 @@ function publishedOf(spec: ContainerSpec, host: string) {
 /** A folder of the agent that is mounted into a container. */
 export type BindMount = { readonly source: string; readonly at: string; readonly writable: boolean }
 
+/** A container whose network another one shares. Podman does not pass on its /etc/hosts, so that is mounted. */
+export type SharedNetwork = { readonly id: string; readonly hosts: BindMount }
+
 /** With SELinux, Z allows access for this container alone, and z for all containers with the mount. */
-const bindOf = ({ source, at, writable }: BindMount): string =>
+export const bindOf = ({ source, at, writable }: BindMount): string =>
   `${source}:${at}:${writable ? "rw,z" : "ro,Z"}`
 
 /**

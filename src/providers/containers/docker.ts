@@ -14,7 +14,7 @@ import {
   PortTaken,
   type RunningExec,
 } from "../../ports/containers.ts"
-import { type BindMount, bodyOf, refusalOf } from "./allowlist.ts"
+import { type BindMount, bodyOf, refusalOf, type SharedNetwork } from "./allowlist.ts"
 import {
   Changes,
   Created,
@@ -48,8 +48,8 @@ export type DockerEngineParts = {
   readonly configurations?: string | undefined
   /** The folder of data that outlives containers; absent: containers get none. */
   readonly data?: string | undefined
-  /** Starts a container whose network a new one shares, and returns its ID; absent: ports are published. */
-  readonly networkOf?: ((spec: ContainerSpec) => Promise<string>) | undefined
+  /** Starts a container whose network a new one shares; absent: ports are published. */
+  readonly networkOf?: ((spec: ContainerSpec) => Promise<SharedNetwork>) | undefined
 }
 
 /** Controls Docker or Podman through the Engine API on a unix socket. */
@@ -91,15 +91,16 @@ class DockerEngine extends DockerImages implements Containers {
     if (refusal !== undefined) throw new Error(refusal)
     const shown = bindMounts(this.#roots, spec)
     const image = await this.localDigest(spec.image, signal)
-    const networkOf = await this.#networkOf?.(spec)
+    const network = await this.#networkOf?.(spec)
+    const mounts = network ? [...shown, network.hosts] : shown
     const create = (init: boolean): Promise<Static<typeof Created> | undefined> =>
       this.api.find(Created, {
         method: "POST",
         path: "/containers/create",
         query: { name: spec.name },
-        body: bodyOf(spec, this.#host, { [ownerLabel]: this.owner }, shown, image, {
+        body: bodyOf(spec, this.#host, { [ownerLabel]: this.owner }, mounts, image, {
           init,
-          networkOf,
+          networkOf: network?.id,
         }),
         signal,
       })

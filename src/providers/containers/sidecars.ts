@@ -1,9 +1,14 @@
 import { randomBytes } from "node:crypto"
-import type { BindMount } from "./allowlist.ts"
+import { Type } from "typebox"
+import { type BindMount, bindOf, type SharedNetwork } from "./allowlist.ts"
 import { Created, Listed } from "./api-schemas.ts"
 import { ownerLabel } from "./docker.ts"
 import { EngineApi } from "./engine-api.ts"
 import { pullImage } from "./registry.ts"
+import { demultiplex, open } from "./wire.ts"
+
+type Variables = Readonly<Record<string, string>>
+type Creation = Readonly<Record<string, unknown>> & { readonly Image: string }
 
 export type SidecarSpec = {
   /** A digest, or a name with a tag, which is pulled if the engine lacks it. */
@@ -12,14 +17,24 @@ export type SidecarSpec = {
   /** Absent: root. */
   readonly user?: string
   readonly mounts: readonly BindMount[]
-  /** The address of its host name, also for the containers that share its network. */
-  readonly ownAddress?: string
+  readonly env?: Variables
 }
 
-const hostname = "throwaway"
+/** An image that runs its own entry point as its own user. */
+type ImageSpec = {
+  readonly image: string
+  readonly env: Variables
+  readonly args: readonly string[]
+  readonly volumes: readonly string[]
+  readonly network: SharedNetwork
+}
+
+const Inspected = Type.Object({ State: Type.Object({ Running: Type.Boolean() }) })
+
+const assignments = (env: Variables): readonly string[] => Object.entries(env).map((entry) => entry.join("="))
 const soon = (): AbortSignal => AbortSignal.timeout(120_000)
 
-/** Runs Immunity's own programs beside the containers of a throwaway environment. They have only loopback. */
+/** Runs services and Immunity's own programs beside the containers of a throwaway environment. They have only loopback. */
 export class Sidecars {
   readonly #api: EngineApi
   readonly #owner: string
@@ -30,7 +45,61 @@ export class Sidecars {
   }
 
   /** Returns the container's ID. */
-  async start(spec: SidecarSpec): Promise<string> {
+  start({ image, command, user = "0:0", mounts, env }: SidecarSpec): Promise<string> {
+    return this.#start({
+      Image: image,
+      Entrypoint: command.slice(0, 1),
+      Cmd: command.slice(1),
+      Env: assignments({ ...env, NODE_OPTIONS: "", LD_PRELOAD: "" }),
+      User: user,
+      Hostname: "throwaway",
+      HostConfig: {
+        NetworkMode: "none",
+        Sysctls: { "net.ipv4.ip_unprivileged_port_start": "0" },
+        Binds: mounts.map(({ source, at, writable }) => `${source}:${at}:${writable ? "rw" : "ro"}`),
+        CapDrop: ["ALL"],
+        CapAdd: ["DAC_OVERRIDE", "FOWNER"],
+        // SELinux would otherwise require new labels on this machine's libraries.
+        SecurityOpt: ["no-new-privileges", "label=disable"],
+        // Parallel queries of PostgreSQL fail with the default of 64 MB.
+        ShmSize: 256 * 1024 ** 2,
+      },
+    })
+  }
+
+  /** Returns the container's ID. Its volumes are empty, and in memory. */
+  startImage({ image, env, args, volumes, network }: ImageSpec): Promise<string> {
+    return this.#start({
+      Image: image,
+      Cmd: args.length > 0 ? args : undefined,
+      Env: assignments(env),
+      HostConfig: {
+        NetworkMode: `container:${network.id}`,
+        Binds: [bindOf(network.hosts)],
+        Tmpfs: Object.fromEntries(volumes.map((path) => [path, "rw,exec,mode=777"])),
+        CapDrop: ["ALL"],
+        CapAdd: ["CHOWN", "DAC_OVERRIDE", "FOWNER", "KILL", "NET_BIND_SERVICE", "SETGID", "SETUID"],
+        SecurityOpt: ["no-new-privileges"],
+        LogConfig: { Type: "json-file" },
+      },
+    })
+  }
+
+  /** The end of a container's output; undefined while it runs. */
+  async lastOutput(id: string): Promise<string | undefined> {
+    const request = { method: "GET", signal: soon() } as const
+    const { State } = await this.#api.call(Inspected, { ...request, path: `/containers/${id}/json` })
+    if (State.Running) return undefined
+    const query = { stdout: "true", stderr: "true", tail: "100" }
+    const chunks: Uint8Array[] = []
+    await demultiplex(
+      await open(this.#api.socket, { ...request, path: `/containers/${id}/logs`, query }),
+      (chunk) => chunks.push(chunk),
+    )
+    return Buffer.concat(chunks).toString()
+  }
+
+  async #start(spec: Creation): Promise<string> {
     const { Id: id } = (await this.#create(spec)) ?? (await this.#pullAndCreate(spec))
     await this.#api.send({ method: "POST", path: `/containers/${id}/start`, signal: soon() })
     return id
@@ -66,41 +135,22 @@ export class Sidecars {
     }
   }
 
-  async #pullAndCreate(spec: SidecarSpec): Promise<{ readonly Id: string }> {
-    const [repository = "", tag = ""] = spec.image.split(/:(?=[^/]*$)/)
+  async #pullAndCreate(spec: Creation): Promise<{ readonly Id: string }> {
+    const [repository = "", tag = ""] = spec.Image.split(/:(?=[^/]*$)/)
     await pullImage(this.#api.socket, { repository, manifest: tag }, undefined, AbortSignal.timeout(600_000))
     const created = await this.#create(spec)
-    if (!created) throw new Error(`the container engine cannot find ${spec.image} after pulling it`)
+    if (!created) throw new Error(`the container engine cannot find ${spec.Image} after pulling it`)
     return created
   }
 
-  #create({ image, command, user = "0:0", mounts, ownAddress }: SidecarSpec) {
+  #create(spec: Creation) {
     return this.#api.find(Created, {
       method: "POST",
       path: "/containers/create",
       // No instance has a dot in its name.
       query: { name: `immunity-${this.#owner}.${randomBytes(4).toString("hex")}` },
       signal: soon(),
-      body: {
-        Image: image,
-        Entrypoint: command.slice(0, 1),
-        Cmd: command.slice(1),
-        Env: ["NODE_OPTIONS=", "LD_PRELOAD="],
-        User: user,
-        Hostname: hostname,
-        Labels: { [ownerLabel]: this.#owner },
-        Healthcheck: { Test: ["NONE"] },
-        HostConfig: {
-          NetworkMode: "none",
-          ...(ownAddress && { ExtraHosts: [`${hostname}:${ownAddress}`] }),
-          Sysctls: { "net.ipv4.ip_unprivileged_port_start": "0" },
-          Binds: mounts.map(({ source, at, writable }) => `${source}:${at}:${writable ? "rw" : "ro"}`),
-          CapDrop: ["ALL"],
-          CapAdd: ["DAC_OVERRIDE", "FOWNER"],
-          // SELinux would otherwise require new labels on this machine's libraries.
-          SecurityOpt: ["no-new-privileges", "label=disable"],
-        },
-      },
+      body: { ...spec, Labels: { [ownerLabel]: this.#owner }, Healthcheck: { Test: ["NONE"] } },
     })
   }
 }

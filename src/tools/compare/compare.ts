@@ -12,6 +12,7 @@ import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print, safe } from "../../lib/terminal.ts"
 import { explore } from "../../preflight/exploration/explore.ts"
+import { unreachableVariables } from "../../preflight/throwaway/declared-services.ts"
 import { throwawayFolder } from "../../preflight/throwaway/folder.ts"
 import { Builds } from "../../preflight/throwaway/runner/builds.ts"
 import { buildHost, serviceHost } from "../../preflight/throwaway/stand-ins.ts"
@@ -119,7 +120,10 @@ async function build(
     engine,
     isIsolated: true,
   })
-  const result = await builds.build(policy.build, Object.fromEntries(variables))
+  const result = await builds.build(policy.build, {
+    ...unreachableVariables(policy.run.services),
+    ...Object.fromEntries(variables),
+  })
   if (result.kind === "built") return { ...result, policy }
   const log = result.log
     .trimEnd()

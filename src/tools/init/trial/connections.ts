@@ -1,7 +1,7 @@
 import { posix } from "node:path"
+import type { Connection } from "../../../preflight/throwaway/routes.ts"
 import type { ServiceRequest } from "../../../preflight/throwaway/service-script.ts"
 import { buildHost, connectionStandIn } from "../../../preflight/throwaway/stand-ins.ts"
-import type { Connection } from "../../../preflight/throwaway/throwaway.ts"
 import { services } from "../../../services/engines.ts"
 import type { Guess, ServiceUse } from "../guess.ts"
 import type { Project } from "../project.ts"

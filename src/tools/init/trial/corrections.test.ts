@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
-import type { Connection } from "../../../preflight/throwaway/throwaway.ts"
+import type { Connection } from "../../../preflight/throwaway/routes.ts"
 import { found, projectOf } from "../detect.fixture.ts"
 import { catalogOf } from "../variables/catalog.ts"
 import { correctionOf } from "./corrections.ts"

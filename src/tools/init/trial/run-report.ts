@@ -1,7 +1,7 @@
 import type { Digest } from "../../../core/model/ids.ts"
 import type { RunPolicy } from "../../../core/model/policy.ts"
 import type { InstanceSockets } from "../../../ports/compute.ts"
-import type { Connection } from "../../../preflight/throwaway/throwaway.ts"
+import type { Connection } from "../../../preflight/throwaway/routes.ts"
 import type { ServiceName } from "../../../services/engines.ts"
 import type { DevelopmentSign } from "./development-mode.ts"
 

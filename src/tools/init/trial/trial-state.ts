@@ -1,4 +1,4 @@
-import type { Connection } from "../../../preflight/throwaway/throwaway.ts"
+import type { Connection } from "../../../preflight/throwaway/routes.ts"
 import type { Guess } from "../guess.ts"
 import type { Project } from "../project.ts"
 import type { Catalog } from "../variables/catalog.ts"

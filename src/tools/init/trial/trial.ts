@@ -5,11 +5,8 @@ import type { Policy } from "../../../core/model/policy.ts"
 import { dataDir } from "../../../lib/api-client.ts"
 import { throwawayFolder } from "../../../preflight/throwaway/folder.ts"
 import { Builds } from "../../../preflight/throwaway/runner/builds.ts"
-import {
-  openThrowaway,
-  openUnisolated,
-  ThrowawayUnavailable,
-} from "../../../preflight/throwaway/throwaway.ts"
+import { openThrowaway, openUnisolated } from "../../../preflight/throwaway/throwaway.ts"
+import { ThrowawayUnavailable } from "../../../preflight/throwaway/unavailable.ts"
 import { databaseFolder } from "../folders.ts"
 import { type Guess, isImage, union } from "../guess.ts"
 import type { Project } from "../project.ts"

@@ -1,0 +1,78 @@
+import {
+  fillIn,
+  type ServiceDefinition,
+  type ServicePolicy,
+  serviceAddress,
+  serviceEngines,
+} from "../../core/model/services.ts"
+import type { ServiceName } from "../../services/engines.ts"
+import type { Software } from "../../services/records.ts"
+import { buildHost, serviceHost } from "./stand-ins.ts"
+
+type Variables = Readonly<Record<string, string>>
+
+/** Without `software`, it is chosen as for a new region. */
+export type DeclaredService = ServicePolicy & { readonly software?: Software | undefined }
+
+/** A declared service with its addresses in an environment. */
+export type PlacedService = DeclaredService & {
+  readonly folder: string
+  /** The gateway's port for it. As on a server, a process does not find it at its usual one. */
+  readonly port: number
+  /** The port of an engine behind the gateway. */
+  readonly ownPort: number
+  /** The address of its name in a container, where its usual port leads to it too. */
+  readonly host: string
+}
+
+/** Both releases of an exploration get the same one. Some images insist on a long key. */
+export const standInPassword = "throwaway".padEnd(48, "0")
+
+/** The dot keeps it apart from the folder of an undeclared server. */
+export const folderOf = (name: string): string => `service.${name}`
+
+export const familyOf = ({ definition: { engine } }: ServicePolicy): ServiceName | undefined =>
+  engine && serviceEngines[engine].family
+
+/** Instances get ports from 20000. */
+export const placed = (services: readonly DeclaredService[]): readonly PlacedService[] =>
+  services.map((service, at) => ({
+    ...service,
+    folder: folderOf(service.name),
+    port: 19_701 + at,
+    ownPort: 19_801 + at,
+    host: `127.77.1.${at + 1}`,
+  }))
+
+export function variablesAt({ definition, variables }: ServicePolicy, host: string, port: number): Variables {
+  const address = serviceAddress(definition, { host, port, password: standInPassword })
+  return Object.fromEntries(Object.entries(variables).map(([name, text]) => [name, fillIn(text, address)]))
+}
+
+/** The variables of services, which lead to the running ones of the same names. */
+export const variablesIn = (
+  running: readonly PlacedService[],
+  services: readonly ServicePolicy[],
+  isImage: boolean,
+): Variables =>
+  Object.fromEntries(
+    services.flatMap((service) => {
+      const own = running.find(({ name }) => name === service.name)
+      return own ? Object.entries(variablesAt(service, isImage ? own.name : serviceHost, own.port)) : []
+    }),
+  )
+
+/** The variables for something that has the network, which lead nowhere. */
+export const unreachableVariables = (services: readonly ServicePolicy[] = []): Variables =>
+  Object.fromEntries(
+    services.flatMap((one) => Object.entries(variablesAt(one, buildHost, one.definition.port))),
+  )
+
+/** The declared variables and arguments of the server itself. */
+export function serverSettings({ name, definition }: ServicePolicy): Pick<ServiceDefinition, "env" | "args"> {
+  const address = serviceAddress(definition, { host: name, port: definition.port, password: standInPassword })
+  return {
+    env: variablesAt({ name, definition, variables: definition.env }, name, definition.port),
+    args: definition.args.map((text) => fillIn(text, address)),
+  }
+}

@@ -72,6 +72,8 @@ if [ "$what" = incidents ] || [ "$what" = image ] || [ "$what" = release ] || [ 
 fi
 if [ "$what" = tests ] || [ "$what" = incidents ]; then
   command -v redis-server >/dev/null 2>&1 || missing="$missing redis-server"
+  command -v memcached >/dev/null 2>&1 || missing="$missing memcached"
+  command -v ss >/dev/null 2>&1 || missing="$missing iproute2"
 fi
 if [ "$what" = restores ]; then
   [ -d /usr/lib/postgresql ] || missing="$missing postgresql"
@@ -158,6 +160,8 @@ fetch_program() { # folder, a program that must be in it, packages
 [ "$what" != tests ] && [ "$what" != release ] || fetch_program "${IMMUNITY_HELM:-$cache/helm}" helm kubernetes-helm
 # These run as another user, who may be unable to enter the home folder.
 [ "$what" != tests ] || command -v mongod >/dev/null 2>&1 || fetch_program "$PWD/node_modules/.cache/mongodb" mongod mongodb
+# The last version that comes with a shell.
+[ "$what" != tests ] || fetch_program "$PWD/node_modules/.cache/mongodb-5" mongodump mongodb=5 mongo-tools
 if [ "$what" = restores ]; then
   fetch_program "$PWD/node_modules/.cache/postgresql-9" postgres postgresql=9.5
   fetch_program "$PWD/node_modules/.cache/postgresql-12" postgres postgresql=12.3 postgis

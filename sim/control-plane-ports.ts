@@ -263,6 +263,8 @@ function agentOf(cluster: Connected, plane: ControlPlane, life: number): Agent {
         : Promise.reject(new Error("agent: no answer")),
     runJob: (fence, job, _url, signal) =>
       command("run-job", fence, job, signal, () => server.runJob(fence, job)),
+    applyService: (fence, spec, signal) =>
+      command("apply-service", fence, spec, signal, () => server.applyService(fence, spec)),
     stopTask: (fence, job, reason, signal) =>
       command("stop-task", fence, job, signal, () => server.stopTask(fence, job, reason)),
     startInstance: (fence, spec, signal) =>

@@ -78,7 +78,7 @@ export function generate(seed: number): Scenario {
   const storm = chance.chance("storm", 0.01)
   const number = storm ? 5 : chance.chance("apps", 0.08) ? 2 : 1
   const apps = Array.from({ length: number }, (_, i) =>
-    storm ? inAStorm(chance, planOf(chance, i)) : planOf(chance, i),
+    storm ? inAStorm(chance, planOf(chance, i)) : withServices(chance, planOf(chance, i)),
   )
   // While the first release is on its way nothing is compared yet: few worlds begin their faults there.
   const from = chance.chance("early", 0.25) ? 0 : settled - 2_000
@@ -303,4 +303,22 @@ export function happeningOf(
     case "operator":
       return { at, kind, order: chance.pick(`${site} order`, commands), pick }
   }
+}
+
+/** In some applications, commits add a database, change its version and remove it. */
+function withServices(chance: Chance, plan: AppPlan): AppPlan {
+  if (!chance.chance(`services of ${plan.name}`, 0.2)) return plan
+  const declarations = [
+    "postgresql:17",
+    "postgresql:17",
+    "postgresql:17",
+    "postgresql:17.4",
+    "postgresql:18",
+    "",
+  ]
+  const releases = plan.releases.map((release, i) => ({
+    ...release,
+    service: chance.pick(`service of ${plan.name} ${i}`, declarations) || undefined,
+  }))
+  return { ...plan, releases }
 }

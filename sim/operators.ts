@@ -1,5 +1,6 @@
 import { whyNotBisect } from "../src/core/operations/bisect.ts"
 import { isGone } from "../src/core/operations/remove.ts"
+import { serviceWait } from "../src/core/releases/service-changes.ts"
 import type { Application } from "../src/core/state/application.ts"
 import type { Command } from "../src/core/state/input.ts"
 import { queueHaltOf, type Rollout, terminal } from "../src/core/state/rollout.ts"
@@ -227,6 +228,8 @@ function attend(cluster: Cluster, state: Application, round: number): void {
       const digest = state.releases[rollout.release]?.digest
       send({ type: "approve", rollout: number, reason, bound: { digest } }, `approve-${number}`)
     }
+    if (serviceWait(state, rollout)?.advice)
+      send({ type: "apply-service", region: rollout.region, name: "db", reason }, `service-${number}`)
     // A rotation must not depend on a decision about another commit.
     if (calm && queueHaltOf(rollout) && !cluster.check.rotations.isPending)
       send(

@@ -22,8 +22,10 @@ const notify = [
 const policies = new Map<string, Policy>()
 
 /** Reads a plan's immunity.yaml as the product does. */
-export function policyOf(plan: AppPlan): Policy {
-  const text = plan.init ? initFile(plan, plan.init, notify) : JSON.stringify(shortFile(plan))
+export function policyOf(plan: AppPlan, service?: string): Policy {
+  const text = plan.init
+    ? initFile(plan, plan.init, notify)
+    : JSON.stringify({ ...shortFile(plan), ...(service && { services: { db: service } }) })
   const policy = policies.get(text) ?? read(text)
   policies.set(text, policy)
   // No file can express a freeze, or an interval between drills, of a few seconds.

@@ -179,6 +179,8 @@ export type ReleasePlan = {
   readonly at: number
   readonly nature: Nature
   readonly irreversible: boolean
+  /** The service that its immunity.yaml declares, such as postgresql:17. */
+  readonly service?: string | undefined
   /** Later commits have it too. */
   readonly migration?: Migration | undefined
   /** It removes the migration of the commit before it. */

@@ -1,9 +1,11 @@
 import type { Digest } from "../src/core/model/ids.ts"
+import type { ServiceSpec } from "../src/core/model/services.ts"
 import type { GroupSpec, InstanceSpec, JobSpec, RouteSpec } from "../src/core/state/effects.ts"
 import type { JobOutcome } from "../src/core/state/input.ts"
 import type { AgentChanges, AgentInstance, AgentResult, Observed, Pruned } from "../src/ports/agent.ts"
 import type { RouterCounters } from "../src/ports/counters.ts"
 import type { Applied, Fence, Released } from "../src/ports/router.ts"
+import { MemoryServices } from "../src/testing/memory-services.ts"
 import { addressOf, responds, restartsOf, type SimInstance, stateOf } from "./instance.ts"
 import type { SimJob, Work } from "./job.ts"
 import { Platform } from "./platform.ts"
@@ -30,6 +32,7 @@ export class Server {
   /** Instances that were lost together with their host. */
   readonly lost = new Set<string>()
   readonly jobs = new Map<string, SimJob>()
+  readonly services = new MemoryServices()
   readonly pruned = new Set<Digest>()
   tables: Readonly<Record<string, Table>> = {}
   readonly epochs = new Map<string, number>()
@@ -111,6 +114,7 @@ export class Server {
           instance.differences.length + restartsOf(instance, now),
         )
     for (const { app, id, revision, size } of this.platform?.observe() ?? []) of(app).push(id, revision, size)
+    for (const service of this.services.list()) of(service.app).push(JSON.stringify(service))
     for (const { serial, app, endsAt } of this.jobs.values()) of(app).push(-serial, endsAt <= now ? 1 : 0)
     if (this.routerProblem === undefined)
       for (const [app, table] of Object.entries(this.tables)) of(app).push(this.#essentialOf(table))
@@ -162,6 +166,7 @@ export class Server {
       at: now,
       instances,
       groups: this.platform?.observe().filter(({ app }) => apps.includes(app)),
+      services: this.services.list().filter(({ app }) => apps.includes(app)),
       jobs,
       router: this.routerProblem === undefined ? this.#routerState() : undefined,
       routerProblem: this.routerProblem,
@@ -255,6 +260,13 @@ export class Server {
         ? refused(`${spec.id} ran before and ended; its id is never used again`)
         : { kind: "done" }
     this.#launch(fence.app, spec, undefined)
+    return { kind: "done" }
+  }
+
+  applyService(fence: Fence, spec: ServiceSpec): AgentResult {
+    const stale = this.#guard(fence)
+    if (stale) return refused(stale)
+    this.services.apply(fence.app, spec)
     return { kind: "done" }
   }
 

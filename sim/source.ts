@@ -10,6 +10,10 @@ export const commitId = (app: string, n: number): CommitId =>
     .join("")
     .padEnd(40, "0")
 
+/** Stands for the text of an immunity.yaml. */
+export const fileName = (app: string, service: string | undefined): string =>
+  service ? `${app} with ${service}` : app
+
 export const author = "ana@example.com"
 
 /** A migration, with the number of the commit that added it. */
@@ -95,7 +99,7 @@ const migrationsIn = (releases: AppPlan["releases"]): readonly NumberedMigration
   })
 
 const pushedBy = ({ name, releases }: AppPlan): readonly Pushed[] =>
-  releases.map(({ at, irreversible }, n) => ({
+  releases.map(({ at, irreversible, service }, n) => ({
     at,
     commit: {
       commit: commitId(name, n),
@@ -104,6 +108,6 @@ const pushedBy = ({ name, releases }: AppPlan): readonly Pushed[] =>
       email: author,
       committedAt: at,
       changed: irreversible ? ["db/migrate/1.sql"] : ["server.js"],
-      config: name,
+      config: fileName(name, service),
     },
   }))

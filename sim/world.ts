@@ -8,7 +8,7 @@ import { Chance, Digest } from "./random.ts"
 import type { Scenario } from "./scenario.ts"
 import { Server } from "./server.ts"
 import type { Situation } from "./situations.ts"
-import { SourceModel } from "./source.ts"
+import { fileName, SourceModel } from "./source.ts"
 import { StoreModel } from "./store.ts"
 import { Timeline } from "./timeline.ts"
 
@@ -59,7 +59,13 @@ export class World {
     this.server = new Server("local", this.timeline, this.chance, (commit) => this.source.natureOf(commit))
     this.databases = new Databases(this.source)
     if (scenario.apps[0]?.init) this.server.workOf = (job) => this.dataJobs.begin(job)
-    this.policies = new Map(scenario.apps.map((plan) => [plan.name, policyOf(plan)]))
+    this.policies = new Map(
+      scenario.apps.flatMap((plan) =>
+        [...new Set([undefined, ...plan.releases.map(({ service }) => service)])].map(
+          (service) => [fileName(plan.name, service), policyOf(plan, service)] as const,
+        ),
+      ),
+    )
   }
 
   /** Something noteworthy that is not a call. */

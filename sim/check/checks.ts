@@ -1,3 +1,4 @@
+import type { ServiceSpec } from "../../src/core/model/services.ts"
 import type { JobSpec, RouteSpec } from "../../src/core/state/effects.ts"
 import type { Command } from "../../src/core/state/input.ts"
 import type { Phase } from "../../src/core/state/rollout.ts"
@@ -23,6 +24,7 @@ import { MigrationRules } from "./migration-rules.ts"
 import { RestoreRules } from "./restore-rules.ts"
 import { ReturnRules } from "./return-rules.ts"
 import { RotationRules } from "./rotation-rules.ts"
+import { ServiceRules } from "./service-rules.ts"
 import { checkShortcuts } from "./shortcut-rules.ts"
 import { TimedRules, type WorldWithPlanes } from "./timed-rules.ts"
 
@@ -49,6 +51,7 @@ export class Checks extends Findings {
   readonly #gates: GateRules
   readonly #returns: ReturnRules
   readonly #timed: TimedRules
+  readonly #services: ServiceRules
 
   constructor(world: WorldWithPlanes) {
     super(world)
@@ -62,6 +65,7 @@ export class Checks extends Findings {
     this.#commandRules = new CommandRules(world, this)
     this.#gates = new GateRules(world, this)
     this.#returns = new ReturnRules(world, this)
+    this.#services = new ServiceRules(world, this)
     this.#timed = new TimedRules(world, this)
   }
 
@@ -97,6 +101,7 @@ export class Checks extends Findings {
     this.#appends.appended(plane, append, stored)
     checkShortcuts(this.#world, this, stored)
     this.#gates.appended(stored)
+    this.#services.appended(append.stream, command)
     this.#timed.appended(stored)
     this.intents.appended(append.stream, command, stored)
     this.#migrations.appended(append.stream, command, stored)
@@ -159,6 +164,7 @@ export class Checks extends Findings {
     }
     this.#commandRules.sent(plane, verb, fence, what)
     this.#gates.sent(verb, fence.app, what)
+    if (verb === "apply-service") this.#services.sent(fence.app, what as ServiceSpec)
     if (verb === "routes") {
       const routes = what as readonly RouteSpec[]
       this.#commandRules.tableSent(plane, fence, routes)
@@ -188,7 +194,8 @@ export class Checks extends Findings {
   }
 
   /** Called once for each instance, also if a platform has created it. */
-  instanceStarted({ spec }: SimInstance): void {
+  instanceStarted({ app, spec }: SimInstance): void {
+    this.#services.instanceStarted(app, spec)
     this.#migrations.instanceStarted(spec)
     this.#restores.writerStarted(spec)
   }

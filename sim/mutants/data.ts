@@ -6,8 +6,27 @@ const inDefaults = (...needs: readonly string[]): Pick<Mutant, "usesDefaults" | 
   needs,
 })
 
-/** Mutants of the rules for findings, rotations, snapshots and restores. */
+/** Mutants of the rules for services, findings, rotations, snapshots and restores. */
 export const dataMutants: readonly Mutant[] = [
+  ...mutantsOf("src/core/state/services.ts", {
+    "services: a removal deletes the storage of any application": [
+      "service.isPreview && app.removed",
+      "app.removed",
+      { needs: ['"service"', '"order":"remove"'] },
+    ],
+    "services: one that no pool uses is stopped": [
+      "!isRetired || isInUse(app, service)",
+      "isInUse(app, service)",
+      { needs: ['"service"'] },
+    ],
+  }),
+  ...mutantsOf("src/core/operations/services.ts", {
+    "services: a release changes one that has data": [
+      "known?.hasData && !known.isPreview ? known : declared",
+      "declared",
+      { needs: ["postgresql:18"] },
+    ],
+  }),
   ...mutantsOf("src/core/rollout/try-migration.ts", {
     "data: a finding of a trial halts nothing": [
       "if (open[0] &&",

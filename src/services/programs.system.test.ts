@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process"
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { join, resolve } from "node:path"
 import { describe, expect, test } from "vitest"
 import { disposableServices } from "../core/model/policy.ts"
 import { startOf } from "../providers/compute/proc.ts"
@@ -8,6 +8,8 @@ import { engineDefinition, serviceSpec } from "../testing/service-specs.ts"
 import { pathOf } from "./programs.ts"
 import { notes, runningService } from "./services.fixture.ts"
 import { replacedStorage } from "./storage.ts"
+
+process.env.PATH += `:${resolve("node_modules/.cache/mongodb-5/bin")}`
 
 const timeout = 300_000
 const pidIn = (home: string): number =>

@@ -36,9 +36,12 @@ server=$!; trap 'kill $server 2>/dev/null && wait $server' EXIT
 until { ${ping}; } >/dev/null 2>&1; do kill -0 $server 2>/dev/null || { tail -n 20 server.log >&2; exit 1; }; sleep 0.1; done
 ${work}`
 
+const rejectFile =
+  "{ echo 'error: the file is not a complete, uncompressed dump of this kind of database; export it again' >&2; exit 1; }"
+
 /** A dump in SQL that was cut off between two statements would load without an error. */
 const requireEnd = (pattern: string): string =>
-  `tail -c 400 ${importFile} | grep -q '${pattern}' || { echo 'error: the file is not a complete dump of this kind of database; export it again' >&2; exit 1; }`
+  `tail -c 400 ${importFile} | grep -q '${pattern}' || ${rejectFile}`
 
 const pgLogin = `export PGUSER=${app} PGPASSWORD="$PASSWORD" PGPORT="$PORT" PGHOST=127.0.0.1 PGCONNECT_TIMEOUT=20`
 const psql = "psql -X -q -v ON_ERROR_STOP=1 -v VERBOSITY=terse -o /dev/null"
@@ -116,6 +119,8 @@ ${withPrivateServer(
   `${mongod} --bind_ip "$SOCKETS/server.sock"`,
   `${mongoShell} "$url" --eval 1`,
   `if [ -e ${importFile} ]; then
+  # mongorestore never exits if its archive was cut off.
+  [ "$(tail -c 4 ${importFile} | od -An -tx4)" = ' ffffffff' ] || ${rejectFile}
   replay=$(mongorestore --uri="$url" --archive=${importFile} --oplogReplay --dryRun >/dev/null 2>&1 && echo --oplogReplay || true)
   mongorestore --uri="$url" --archive=${importFile} --stopOnError $replay
 fi
@@ -140,7 +145,7 @@ const redis: Scripts = {
   initialize: `printf '%s\\n' "requirepass $PASSWORD" 'appendonly yes' 'appendfsync always' 'save ""' 'unixsocketperm 777' 'repl-diskless-sync-delay 0' >redis.conf`,
   // An append-only file may begin with a snapshot.
   populate: `if [ -e ${importFile} ]; then
-  head -c 6 ${importFile} | grep -q '^REDIS\\|^VALKEY' || { echo 'error: the file is not a snapshot of Redis (RDB); export it again' >&2; exit 1; }
+  head -c 6 ${importFile} | grep -q '^REDIS\\|^VALKEY' || ${rejectFile}
   mv ${importFile} appendonly.aof
 fi
 ${withPrivateServer(`${redisServer} --port 0 --appendonly yes`, redisPing, "")}`,

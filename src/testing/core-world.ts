@@ -14,6 +14,7 @@ import type { Command, Fact, InstanceFacts } from "../core/state/input.ts"
 import type { Limits } from "../core/state/limits.ts"
 import { wanted } from "../core/wanted.ts"
 import type { MemoryPlatform } from "./memory-platform.ts"
+import { MemoryServices } from "./memory-services.ts"
 
 /** Faults of the simulated world. */
 export type Faults = {
@@ -45,6 +46,8 @@ export class CoreWorld {
   readonly drained = new Map<string, string>()
   /** Set if the server `local` manages groups. */
   platform: MemoryPlatform | undefined
+  /** Those of the server `local`; undefined if it cannot run any. */
+  services: MemoryServices | undefined = new MemoryServices()
   readonly #where = new Map<string, string>()
   readonly #instances = new Map<string, InstanceFacts>()
   readonly #released = new Set<string>()
@@ -201,6 +204,7 @@ export class CoreWorld {
             server,
             instances: [...this.runningOn(server), ...(managed?.members ?? [])],
             groups: managed?.groups,
+            services: this.services?.list(),
             routes: server === "local" ? routes : undefined,
             released,
           })),
@@ -249,6 +253,9 @@ export class CoreWorld {
 
   #do(effect: Effect): void {
     switch (effect.kind) {
+      case "apply-service":
+        this.services?.apply(this.state.app, effect.service)
+        return
       case "run-job": {
         const { job } = effect
         const { failingTests, flakyTests, slowTasks } = this.faults

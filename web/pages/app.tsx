@@ -9,6 +9,7 @@ import { subjectsOf, withSubjects } from "../subjects.ts"
 import { Analyses } from "./app/analyses.tsx"
 import { Commits, Releases } from "./app/history.tsx"
 import { Pipeline } from "./app/pipeline.tsx"
+import { Services } from "./app/services.tsx"
 
 export function AppPage(props: PageProps<"app">): VNode {
   const { app, now } = props
@@ -59,6 +60,7 @@ export function AppPage(props: PageProps<"app">): VNode {
             <>
               <Pipeline {...props} />
               <Traffic {...props} />
+              <Services {...props} />
               <Releases {...props} />
               <Commits {...props} />
             </>

@@ -7,6 +7,7 @@ import { plural } from "../words.ts"
 
 const groups: Readonly<Record<LogSource["kind"], string>> = {
   instance: "Instances",
+  service: "Services",
   build: "Builds",
   test: "Tests",
   release: "Release commands",
@@ -48,7 +49,7 @@ function Viewer({
     </form>
   )
   return (
-    <Card title={`${source.label} · ${source.commit}`} aside={search}>
+    <Card title={source.commit ? `${source.label} · ${source.commit}` : source.label} aside={search}>
       {lines.length > 0 ? (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll the log
         <section class="terminal" aria-label="Log output" tabIndex={0}>
@@ -75,7 +76,7 @@ const Sources = ({ app, logs: { sources, selected } }: PageProps<"logs">): VNode
         .filter((source) => source.kind === kind)
         .map(({ id, label, commit }) => (
           <a class="spread" href={logUrl(app, id)} aria-current={id === selected?.id ? "true" : undefined}>
-            {label} <code class="muted">{commit}</code>
+            {label} {commit && <code class="muted">{commit}</code>}
           </a>
         ))
       return (

@@ -95,8 +95,9 @@ export type ReleaseRow = RolloutSummary & {
 
 export type LogSource = {
   readonly id: string
-  readonly kind: "build" | "test" | "release" | "instance"
+  readonly kind: "build" | "test" | "release" | "instance" | "service"
   readonly label: string
+  /** Empty for a service. */
   readonly commit: string
 }
 

@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from "node:util"
 import { shortCommit } from "../../core/model/ids.ts"
+import { serviceId } from "../../core/model/services.ts"
 import { testOf } from "../../core/model/test-jobs.ts"
 import { queuedChecks } from "../../core/rollout/queued-checks.ts"
 import type { Recorded } from "../../core/state/events.ts"
@@ -22,7 +23,15 @@ export async function readLogsView(
 ): Promise<LogsView> {
   const state = stateOf(parts, app)
   const running = new Set(placesOf(state).flatMap(({ instances }) => Object.keys(instances)))
-  const all = sourcesIn(await parts.journal.read(app, 0)).toReversed()
+  const services = (state.services ?? []).map(
+    (one): LogSource => ({
+      id: serviceId(app, one),
+      kind: "service",
+      label: `${one.name} in ${one.region}`,
+      commit: "",
+    }),
+  )
+  const all = [...sourcesIn(await parts.journal.read(app, 0)).toReversed(), ...services]
   const isLive = ({ id }: LogSource): boolean =>
     productionRegions(state).some(({ instances, weights }) => weights[instances[id]?.pool ?? -1])
   const wanted = source || build
@@ -34,7 +43,11 @@ export async function readLogsView(
       "unknown-log",
       `${app} has no log for "${wanted.slice(0, 100)}"; choose one at /a/${app}/logs`,
     )
-  const log = selected && (selected.kind === "instance" ? { instance: selected.id } : { job: selected.id })
+  const log =
+    selected &&
+    (selected.kind === "instance" || selected.kind === "service"
+      ? { instance: selected.id }
+      : { job: selected.id })
   const text = log ? await endOfLog(parts, log, AbortSignal.timeout(limits.timeoutMs)) : ""
   const needle = q.toLowerCase()
   const lines = stripVTControlCharacters(text)

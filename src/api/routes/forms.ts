@@ -45,7 +45,7 @@ function commandOf(
   const { body } = definition
   return {
     definition,
-    place: { app, n: rollout, id: lock, region: fields.region ?? "", server: "", hash: "" },
+    place: { app, n: rollout, id: lock, region: fields.region ?? "", name: "", server: "", hash: "" },
     body: check(body, Value.Convert(body, nested(body, { paths: path, ...fields }))),
   }
 }

@@ -34,6 +34,11 @@ function consequencesOf(app: Application): string[] {
     running === 0
       ? "no instances are running"
       : `${running} instance${running === 1 ? "" : "s"} on ${serversOf(app).join(", ")} will finish in-flight requests and stop; local instance files are deleted`,
+    ...(app.services
+      ? [
+          `its services stop, and their data is ${app.source.preview ? "deleted" : "kept until you run immunity services delete"}`,
+        ]
+      : []),
     "its artifacts are deleted from the servers within an hour, and its repository is no longer polled",
     "its configuration, locks and quarantine list are deleted; its pinned policy is kept",
     "its timeline, rollouts and evidence remain readable, and the name can be reused for a new application",

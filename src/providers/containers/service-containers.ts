@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto"
+import { createHash, randomBytes } from "node:crypto"
 import { Readable } from "node:stream"
 import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
@@ -81,7 +81,14 @@ export class ServiceContainers {
     const find = () =>
       this.#api.find(Type.Unknown(), { method: "GET", path: `/networks/${Name}`, signal: soon() })
     return creations.run(async () => {
-      const body = { Name, Driver: "bridge", CheckDuplicate: true }
+      // Podman numbers its bridges, so two engines on one machine would share one. Docker's own names begin alike.
+      const bridge = `br-${createHash("sha256").update(Name).digest("hex").slice(0, 12)}`
+      const body = {
+        Name,
+        Driver: "bridge",
+        CheckDuplicate: true,
+        Options: { "com.docker.network.bridge.name": bridge },
+      }
       if (!(await find()))
         await this.#api.send({ method: "POST", path: "/networks/create", body, signal: soon() }, [409])
       return Name

@@ -86,6 +86,7 @@ tmp_dir = "${dir}/tmp"
 [network]
 network_config_dir = "${dir}/net"
 default_network = "${network}"
+default_subnet_pools = [{ base = "${freeNetwork().subnet}", size = 27 }]
 [containers]
 default_ulimits = ["nofile=1024:1024", "nproc=4096:4096"]
 `

@@ -44,6 +44,7 @@ const topLevel: Values = {
   migrations: [{ paths: ["db/**"] }, { paths: ["none"], window: "1s" }],
   lock: [{ preventiveAction: true }, { on: [] }, { scope: "region", preventiveAction: false }],
   drift: ["replace", "report"],
+  services: [{ images: [] }],
   surge: [{ budget: "1h", then: "ask" }, { budget: "90h" }],
   freeze: [[freeze], []],
   metrics: [

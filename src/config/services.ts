@@ -21,7 +21,7 @@ const aliases: Readonly<Record<string, ServiceEngine>> = { postgres: "postgresql
 const engine = Type.String({
   pattern: `^(${Object.keys({ ...serviceEngines, ...aliases }).join("|")})(:${versionPattern})?$`,
   description:
-    "postgresql, mysql, mariadb, mongodb or redis, optionally with a version as in postgresql:17; for any other image, write { image: NAME, port: PORT }",
+    "postgresql, mysql, mariadb, mongodb or redis, optionally with a version as in postgresql:17; for any other image, write { engine: ENGINE, image: NAME } or { image: NAME, port: PORT }",
 })
 const variables = named(
   "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$",

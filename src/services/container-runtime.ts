@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { serviceId } from "../core/model/services.ts"
 import { keyIn } from "../installation/folders.ts"
 import { type ServiceContainerSpec, ServiceContainers } from "../providers/containers/service-containers.ts"
+import { EngineRefused } from "../providers/containers/wire.ts"
 import type { LocalService, ServiceServer, Software } from "./records.ts"
 import {
   findProgram,
@@ -86,7 +87,11 @@ export class ContainerRuntime implements Runtime {
         published: { inside: storage.definition.port, outside: record.port },
       })
     } else await containers.network(network.name)
-    await containers.start(this.#name)
+    await containers.start(this.#name).catch(async (error: unknown) => {
+      // Docker can never start a container whose network was pruned, so the next attempt needs a new one.
+      if (error instanceof EngineRefused && error.status === 404) await containers.remove(this.#name, 0)
+      throw error
+    })
   }
 
   async stop(): Promise<void> {
@@ -100,7 +105,7 @@ export class ContainerRuntime implements Runtime {
   }
 
   #shell(code: string): readonly string[] {
-    const programs = `PROGRAMS=$(${findProgram(this.#service.storage.definition)}); PROGRAMS=\${PROGRAMS%/*}`
+    const programs = `PROGRAMS=$(${findProgram(this.#service.storage.definition)}); PROGRAMS=\${PROGRAMS%/*}; PATH=$PROGRAMS:$PATH`
     return ["sh", "-c", `set -e; umask 077; cd ${dataInside}; ${programs}\n${code}`, "service"]
   }
 

@@ -87,6 +87,7 @@ else mysqld --no-defaults "$@" --datadir="$PWD/db" --initialize-insecure; fi`,
     `${mysqlClient} -u root -e 'SELECT 1'`,
     `echo "CREATE DATABASE ${app}; CREATE USER ${app} IDENTIFIED BY '$PASSWORD'; GRANT ALL ON *.* TO ${app} WITH GRANT OPTION;" | ${mysqlClient} -u root
 if [ -e ${importFile} ]; then ${requireEnd("Dump completed")}; ${mysqlClient} -u root --binary-mode ${app} <${importFile}; fi
+"$(command -v "$PROGRAMS/mysql_tzinfo_to_sql" || command -v mariadb-tzinfo-to-sql || echo mysql_tzinfo_to_sql)" /usr/share/zoneinfo 2>/dev/null | ${mysqlClient} -u root --force mysql || true
 hosts=$(${mysqlClient} -u root -e "SELECT host FROM mysql.user WHERE user = 'root'")
 for host in $hosts; do echo "ALTER USER root@'$host' IDENTIFIED BY '$PASSWORD';"; done | ${mysqlClient} -u root`,
   ),

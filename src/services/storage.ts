@@ -1,9 +1,11 @@
 // Creates, replaces and deletes the storage of a service. Nothing else changes which storage a service has.
+import { execFile } from "node:child_process"
 import { randomUUID } from "node:crypto"
 import { createWriteStream, existsSync } from "node:fs"
 import { mkdir, mkdtemp, open, readdir, rename, rm, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { pipeline } from "node:stream/promises"
+import { promisify } from "node:util"
 import { isVersionOf, majorOf, type ServiceDefinition } from "../core/model/services.ts"
 import { startOf } from "../providers/compute/proc.ts"
 import { withOwnNode } from "../providers/containers/own-node.ts"
@@ -69,6 +71,8 @@ export async function createStorage(
     const storage = { id: randomUUID(), definition, appliedAt, software, hasData: dump !== undefined }
     await runtimeOf({ ...service, folder, storage }).create(signal)
     await rm(file, { force: true })
+    // A server flushes its data, but not the settings that its script has written.
+    await promisify(execFile)("sync", ["-f", folder], { signal })
     await writeStorage(folder, storage)
     await rename(folder, incomingIn(service.home))
   } catch (error) {

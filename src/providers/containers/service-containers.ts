@@ -87,7 +87,7 @@ export class ServiceContainers {
         Name,
         Driver: "bridge",
         CheckDuplicate: true,
-        Options: { "com.docker.network.bridge.name": bridge },
+        Options: { "com.docker.network.bridge.name": bridge, isolate: "true" },
       }
       if (!(await find()))
         await this.#api.send({ method: "POST", path: "/networks/create", body, signal: soon() }, [409])

@@ -117,7 +117,7 @@ export const applicationCommands = {
       defaults: { reason: "requested by an administrator" },
     },
     consequences: () => [
-      "if it is declared, it restarts with the newest image of its tag, and requests that need it fail meanwhile",
+      "if it is declared, its image is pulled again and it restarts, so requests that need it fail meanwhile",
       "for another major version of a database, it keeps running until you import a dump",
       "if it is no longer declared, it stops once no kept release uses it",
       "no data is deleted, and a release that has waited for this continues",

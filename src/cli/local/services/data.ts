@@ -1,4 +1,4 @@
-import { createReadStream, createWriteStream, existsSync, statSync } from "node:fs"
+import { createReadStream, createWriteStream, existsSync, statfsSync, statSync } from "node:fs"
 import { link, rm } from "node:fs/promises"
 import { join, relative, resolve } from "node:path"
 import { pipeline } from "node:stream/promises"
@@ -61,6 +61,7 @@ export async function importData(
       exit.usage,
       `${file} is ${found?.isFile() ? "empty" : "not a file"}; check the path, or export the data again`,
     )
+  requireSpace(service.home, found?.size ?? 0)
   await consent(
     options,
     `replace the data of ${name} of ${app} in ${spec.region} with ${file ?? "nothing"}`,
@@ -77,6 +78,18 @@ export async function importData(
   process.stdout.write(
     `The new storage is complete, and the agent switches ${name} to it. Check that it is ready: immunity status ${app}\n`,
   )
+}
+
+/** An import needs a copy of the dump, the data and its indexes. A full disk would stop the databases that are in use. */
+function requireSpace(folder: string, dumpBytes: number): void {
+  const { bavail, bsize } = statfsSync(folder)
+  const [free, needed] = [bavail * bsize, 3 * dumpBytes + 256 * 1024 ** 2]
+  const megabytes = (bytes: number): string => `${Math.round(bytes / 1024 ** 2)} MB`
+  if (free < needed)
+    throw new Stop(
+      exit.refused,
+      `the import needs about ${megabytes(needed)}, but only ${megabytes(free)} are free in ${folder}; free some space first`,
+    )
 }
 
 async function* contentOf(file: string): AsyncGenerator<Uint8Array> {

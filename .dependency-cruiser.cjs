@@ -14,6 +14,7 @@ const server = [
   "src/installation/",
   "src/services/",
   "src/preflight/",
+  "src/backup/",
   "src/telemetry/",
 ]
 const storedNames = "src/protocol/legacy/stored-names"
@@ -56,6 +57,10 @@ const layers = {
     "src/providers/",
     "src/installation/",
     "src/services/",
+  ],
+  "src/backup/": [
+    ...base,
+    ...["agent", "providers", "store", "installation", "services", "preflight"].map((name) => `src/${name}/`),
   ],
   "src/auth/": [...base, "src/api/", "src/installation/"],
   "src/telemetry/": [...base, storedNames, "src/api/", "src/engine/", "src/router/", "src/store/"],

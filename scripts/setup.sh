@@ -8,7 +8,7 @@
 #                             compiler, network tools)
 #   scripts/setup.sh tests    also what the suite extended needs (Chromium, Prometheus, PostgreSQL, HAProxy, Helm,
 #                             PgBouncer, nginx, Apache, Podman, a registry, a certificate authority, Git LFS, Gitea,
-#                             Redis, MariaDB, MongoDB, Docker, PHP)
+#                             Redis, MariaDB, MongoDB, Docker, PHP, restic, MinIO, OpenSSH)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for the suite analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of the suite apps, Chromium and Podman
@@ -105,6 +105,8 @@ if [ "$what" = tests ]; then
   [ -x /usr/sbin/mariadbd ] || missing="$missing mariadb-server"
   [ -x /usr/sbin/apache2 ] || missing="$missing apache2-bin"
   command -v php >/dev/null 2>&1 || missing="$missing php-cli"
+  command -v restic >/dev/null 2>&1 || missing="$missing restic"
+  [ -x /usr/sbin/sshd ] || missing="$missing openssh-server"
   command -v pebble >/dev/null 2>&1 || missing="$missing pebble"
   command -v openssl >/dev/null 2>&1 || missing="$missing openssl"
   command -v ip >/dev/null 2>&1 || missing="$missing iproute2"
@@ -158,6 +160,7 @@ fetch_program() { # folder, a program that must be in it, packages
 }
 [ "$what" != tests ] && [ "$what" != apps ] || fetch_program "${IMMUNITY_GITEA:-$cache/gitea}" gitea gitea=1.25
 [ "$what" != tests ] && [ "$what" != release ] || fetch_program "${IMMUNITY_HELM:-$cache/helm}" helm kubernetes-helm
+[ "$what" != tests ] || fetch_program "${IMMUNITY_BACKUP_TOOLS:-$cache/backups}" minio minio-server restic
 # These run as another user, who may be unable to enter the home folder.
 [ "$what" != tests ] || command -v mongod >/dev/null 2>&1 || fetch_program "$PWD/node_modules/.cache/mongodb" mongod mongodb
 # The last version that comes with a shell.

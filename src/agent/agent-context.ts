@@ -1,5 +1,6 @@
 import type { KeyedQueue } from "../lib/serial-queue.ts"
 import type { ArtifactTransfer } from "../ports/artifacts.ts"
+import type { Backups } from "../ports/backups.ts"
 import type { Compute } from "../ports/compute.ts"
 import type { Router } from "../ports/router.ts"
 import type { Services } from "../ports/services.ts"
@@ -23,6 +24,8 @@ export type AgentParts = JobParts & {
   readonly mostInstances?: number | undefined
   /** Absent where instances run on another platform. */
   readonly openServices?: ((changed: () => void) => Promise<Services>) | undefined
+  /** Absent on a joined server. */
+  readonly openBackups?: ((changed: () => void) => Promise<Backups>) | undefined
   /** The version of this program. */
   readonly version?: string | undefined
 }
@@ -36,6 +39,7 @@ export type AgentContext = AgentParts & {
   readonly secrets: InstanceSecrets
   readonly jobs: Jobs
   readonly tasks: Tasks
+  readonly backups: Backups | undefined
   readonly protectionChecks: ProtectionChecks
   readonly services: Services | undefined
   readonly groups: ManagedGroups | undefined

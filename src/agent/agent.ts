@@ -103,6 +103,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       check: (app, check, signal) => jobs.data.checkProtection(app, check, signal),
       isUsingData: () => jobs.hasDataJob || tasks.hasReleaseCommand,
     }),
+    backups: await parts.openBackups?.(changed),
     services: await parts.openServices?.(changed),
     groups,
     queue,
@@ -138,6 +139,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     },
     async close() {
       monitor.close()
+      context.backups?.close()
       groups?.close()
       await tasks.close()
       await Promise.all([jobs.stop(), configurations.close(), context.services?.close()])

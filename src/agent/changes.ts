@@ -42,6 +42,7 @@ function essence({
   groups = [],
   services = [],
   jobs,
+  backups,
   router,
   routerProblem,
 }: Observed): ReadonlyMap<AppName, string> {
@@ -65,5 +66,6 @@ function essence({
   for (const { app, id, state, outcome, queued } of jobs) add(app, [id, state, outcome, queued])
   for (const [app, { epoch, routes }] of Object.entries(router?.apps ?? {}))
     add(app, [epoch, routes, routerProblem])
+  if (backups) for (const app of found.keys()) add(app, [backups.since, backups.backup, backups.verification])
   return found
 }

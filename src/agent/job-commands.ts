@@ -16,6 +16,10 @@ export function jobCommands(
       return queue.run(job.series ?? job.id, async () =>
         resultOf(shutdown.aborted ? "the agent is shutting down" : await tasks.run(fence, job)),
       )
+    if (job.kind === "verify-backup") {
+      context.backups?.verify(fence.app, job.id)
+      return resultOf(context.backups ? undefined : "no backups are taken")
+    }
     if (await jobs.needsSource(fence.app, job))
       return {
         ...refused(`${server} no longer has the files that the ${job.kind} needs`),
@@ -45,7 +49,8 @@ export function jobCommands(
 const usesData = (job: JobSpec): boolean =>
   job.kind === "task" ? !job.series && !job.instance.session : isDataJob(job)
 
-export const allJobs = ({ jobs, tasks }: AgentContext): readonly AgentJob[] => [
+export const allJobs = ({ jobs, tasks, backups }: AgentContext): readonly AgentJob[] => [
   ...jobs.list(),
   ...tasks.list(),
+  ...(backups?.jobs ?? []),
 ]

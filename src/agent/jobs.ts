@@ -69,7 +69,7 @@ export type JobParts = {
 /** Called with each built artifact before its job's result is visible. */
 type Built = (app: AppName, digest: Digest) => Promise<void>
 
-type ConfinedJob = Exclude<JobSpec, { kind: "task" }>
+type ConfinedJob = Exclude<JobSpec, { kind: "task" | "verify-backup" }>
 
 /** `starts`: how often it has begun to run; absent in the records of older agents. */
 type JobRecord = AgentJob & { readonly starts?: number; readonly isRepeatable?: boolean }

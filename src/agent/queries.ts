@@ -100,6 +100,7 @@ async function observe(
     ...(context.services && { services: context.services.list() }),
     jobs: allJobs(context),
     ...routing,
+    ...(context.backups?.report && { backups: context.backups.report }),
     diskFree: disk.bavail * disk.bsize,
     capacity: limitedTo(
       context.mostInstances,

@@ -19,6 +19,7 @@ import {
   targetWeights,
   trafficStep,
 } from "./instances/traffic.ts"
+import { backupServer, backupTest, backupTimeout } from "./model/backups.ts"
 import { layoutOf } from "./model/build-root.ts"
 import { isEndpointMetric } from "./model/endpoint-metrics.ts"
 import { freezeChanges } from "./model/freeze.ts"
@@ -206,6 +207,13 @@ function drillTests(app: Application): readonly Effect[] {
   const [fresh] = drillRoute(app)?.pools[0]?.instances ?? []
   if (!fresh) return []
   return drill.tests.flatMap((run): readonly Effect[] => {
+    if (run.name === backupTest && run.passed === undefined)
+      return [
+        {
+          kind: "run-job",
+          job: { kind: "verify-backup", id: run.job, server: backupServer, timeout: backupTimeout },
+        },
+      ]
     const test = rollout.policy.tests.find(({ name }) => name === run.name)
     if (run.passed !== undefined || !test) return []
     return [

@@ -1,6 +1,7 @@
 import { type Condition, labelOf, ofKind } from "../core/conditions/condition.ts"
 import { runningAnalysis } from "../core/external/analyses.ts"
 import { rollbackCalls } from "../core/external/rollback.ts"
+import { backupServer } from "../core/model/backups.ts"
 import type { AppName, InstanceId } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import { releaseConcerned } from "../core/operations/release-behind.ts"
@@ -8,6 +9,7 @@ import { scheduleEffects } from "../core/operations/scheduled-commands.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Effect, MeasureSpec } from "../core/state/effects.ts"
 import type { Command } from "../core/state/input.ts"
+import { backupProblem } from "../core/status/backups.ts"
 import { wanted } from "../core/wanted.ts"
 import type { KeyedQueue } from "../lib/serial-queue.ts"
 import type { StoredEvent } from "../ports/journal.ts"
@@ -116,6 +118,7 @@ export class ApplicationLoop implements Holding {
         this.poke()
       },
       conditions: () => shared.conditions(app),
+      hasBackup: () => Object.hasOwn(this.cluster.servers.get(backupServer)?.backups?.saved ?? {}, app),
       fenced: () => shared.leases.lost(app),
       capacity: () => capacityIn(this.cluster, this.#refusedForCapacity, this.conditions.all),
     }
@@ -316,6 +319,9 @@ export class ApplicationLoop implements Holding {
     else this.#cluster.lend(cluster)
     this.#isClusterUneventful = isUneventful(this.ledger.state, cluster)
     recordServerConditions(this.conditions, this.ledger.state, cluster, agents)
+    const own = cluster.servers.get(backupServer)
+    if (own)
+      this.conditions.set({ kind: "backup-failing" }, backupProblem(this.ledger.state, own.backups, own.at))
 
     // An observation without changes is applied too: it lets the rules check the time.
     const standings = this.#liveness.standings(this.ledger.state, cluster)

@@ -42,14 +42,18 @@ export async function restore(file: string, where: Where): Promise<void> {
   if (!existsSync(file)) throw new Stop(exit.usage, `${file} does not exist; check the path`)
   const store = await storeAt(where, false)
   try {
-    const lines = createInterface({ input: createReadStream(file), crlfDelay: Number.POSITIVE_INFINITY })
-    const rows = await store.restore(lines)
+    const rows = await store.restore(linesOf(file))
     process.stdout.write(
       `Restored ${rows} rows. Next, run immunity serve. Releases deployed after the backup keep running, and their applications stay paused until you run immunity resume.\n`,
     )
   } finally {
     await store.close()
   }
+}
+
+/** Opens the file only when it is iterated, because earlier lines would be lost. */
+export async function* linesOf(file: string): AsyncIterable<string> {
+  yield* createInterface({ input: createReadStream(file), crlfDelay: Number.POSITIVE_INFINITY })
 }
 
 /** The store of a data folder, or the shared one. */

@@ -4,13 +4,20 @@ import type { RouterCounters } from "../ports/counters.ts"
 
 /** The part of a server's report that concerns the given applications. */
 export function about(apps: ReadonlySet<AppName>, seen: Observed): Observed {
-  const { router } = seen
+  const { router, backups } = seen
   return {
     ...seen,
     instances: seen.instances.filter(({ app }) => apps.has(app)),
     ...(seen.groups && { groups: seen.groups.filter(({ app }) => apps.has(app)) }),
     ...(seen.services && { services: seen.services.filter(({ app }) => apps.has(app)) }),
     jobs: seen.jobs.filter(({ app }) => apps.has(app)),
+    ...(backups && {
+      backups: {
+        ...backups,
+        saved: chosen(backups.saved ?? {}, (app) => apps.has(app)),
+        restored: chosen(backups.restored ?? {}, (app) => apps.has(app)),
+      },
+    }),
     router: router && {
       ...router,
       apps: chosen(router.apps, (app) => apps.has(app)),

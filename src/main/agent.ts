@@ -6,11 +6,13 @@ import { replicaRouter } from "../agent/replica-router.ts"
 import { openRouterSet } from "../agent/router-set.ts"
 import { type RunAgent, runAgent } from "../agent/run-agent.ts"
 import { joinFleet, joinOnce, readIdentity } from "../agent/trust/identity.ts"
+import { BackupScheduler } from "../backup/scheduler.ts"
 import type { GatewayMetrics } from "../core/model/policy.ts"
 import type { ComputeChoice } from "../installation/compute-choice.ts"
 import { containerProviders } from "../installation/container-providers.ts"
 import { agentFolderMode, keyIn, makeFolder, ownArgv, toolPath } from "../installation/folders.ts"
 import { engineSocket, localProviders } from "../installation/local-providers.ts"
+import { refusePendingRestore } from "../installation/locations.ts"
 import { recordPlatform } from "../installation/platform-record.ts"
 import { dataDir } from "../lib/api-client.ts"
 import { errorText } from "../lib/error-text.ts"
@@ -96,6 +98,7 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
       `${options.dir} contains no server identity; run immunity agent join first, or pass --router-dir to run a local agent with a router`,
     )
   const dir = resolve(options.dir)
+  refusePendingRestore(dirname(dir))
   makeFolder(dir, agentFolderMode())
   for (const own of ["artifacts", "jobs", "logs", "sources"]) makeFolder(join(dir, own), 0o700)
   recordPlatform(dir, options.compute)
@@ -122,6 +125,8 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
     ...providers,
     ...throwawayUsers(options),
     ...servicesOf(options),
+    openBackups:
+      identity || pod ? undefined : (changed) => BackupScheduler.open(dir, options.compute, changed),
     routing:
       identity || routerDir === undefined
         ? replicaIn(routerDir ?? join(dir, "router"), options, pod)

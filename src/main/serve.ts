@@ -1,4 +1,5 @@
 import { foldersIn } from "../installation/folders.ts"
+import { recordLocations, refusePendingRestore } from "../installation/locations.ts"
 import { connectAgentPod, openAgents } from "./control-plane/agents.ts"
 import { listenApi, openAccess } from "./control-plane/api.ts"
 import { collectorOf, followEngine, superviseAgent } from "./control-plane/background.ts"
@@ -36,10 +37,12 @@ async function start(
   checkOptions(options)
   const agentPod = options.inCluster === undefined ? undefined : connectAgentPod(options.inCluster)
   const folders = foldersIn(options.dir, options)
+  refusePendingRestore(folders.root)
   const collector = collectorOf(process.env)
   const access = openAccess(options, folders)
   const basics = basicsOf(options, folders, teardown, stopping)
   const storage = await openStorage(basics)
+  await recordLocations(folders, options.db !== undefined)
   const agents = await openAgents(basics, storage, agentPod)
   const publicUrl = (): string => options.publicUrl ?? url
   const running = wireEngine(basics, storage, agents, publicUrl)

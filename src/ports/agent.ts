@@ -1,4 +1,5 @@
 import type { Readable } from "node:stream"
+import type { BackupReport } from "../core/model/backups.ts"
 import type { Capacity } from "../core/model/capacity.ts"
 import type {
   AppName,
@@ -89,6 +90,8 @@ export type Observed = {
   /** Undefined if the router is unreachable; `routerProblem` has the reason. */
   readonly router: RouterState | undefined
   readonly routerProblem: string | undefined
+  /** Absent if it takes none. */
+  readonly backups?: BackupReport | undefined
   /** Free bytes on the disk that holds artifacts and logs. */
   readonly diskFree: number
   /** Absent where the agent does not report it. */

@@ -215,6 +215,7 @@ const snapshotSettings = {
 }
 
 const Job = Type.Union([
+  Type.Object({ kind: Type.Literal("verify-backup"), id, server: text, timeout: whole }),
   Type.Object({
     kind: Type.Literal("build"),
     id,

@@ -98,7 +98,14 @@ for host in $hosts; do echo "ALTER USER root@'$host' IDENTIFIED BY '$PASSWORD';"
 names=$(${mysqlClient} -u ${app} -e "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')")
 set -f; IFS='
 '
-exec ${either("mariadb-dump", "mysqldump")} --socket="$SOCKETS/server.sock" -u ${app} --max-allowed-packet=1G --loose-set-gtid-purged=OFF --single-transaction --routines --events --hex-blob --databases $names`,
+${either("mariadb-dump", "mysqldump")} --socket="$SOCKETS/server.sock" -u ${app} --max-allowed-packet=1G --loose-set-gtid-purged=OFF --single-transaction --routines --events --hex-blob --databases $names &
+dump=$!
+# ALTER TABLE waits for the dump, and every later query waits behind that.
+while sleep 0.3; kill -0 $dump 2>/dev/null; do
+  [ -z "$(${mysqlClient} -u ${app} -e "SELECT id FROM information_schema.processlist WHERE state = 'Waiting for table metadata lock' AND time >= 1")" ] ||
+    { kill -KILL $dump; echo 'error: the dump gave way to a statement that locks a table, such as a migration; try again' >&2; exit 1; }
+done
+wait $dump`,
   stopSignal: "SIGTERM",
 }
 

@@ -29,6 +29,7 @@ import { ApiError, type ApiParts } from "../parts.ts"
 import { stateWithRollout } from "../past-state.ts"
 import { maySee } from "../private-reading.ts"
 import { appSummary, appView } from "../views/app-view.ts"
+import { backupView } from "../views/backup-view.ts"
 import { configurationView } from "../views/configuration-view.ts"
 import { protectionViews } from "../views/protection-view.ts"
 import { rollbackPlan } from "../views/rollback-plan.ts"
@@ -224,6 +225,7 @@ export function readApp(parts: ApiParts, app: string): AppView {
   const protection = protectionViews(state, engine.protection(app), clock.now())
   return {
     ...view,
+    backup: backupView(state, engine.cluster(app), clock.now()),
     warnings: [...warningsIn(engine.cluster(app))],
     ...(protection.length > 0 && { protection }),
   }

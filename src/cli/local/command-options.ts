@@ -8,6 +8,12 @@ export const onDataFolder = (parent: Command, usage: string, description: string
     .description(description)
     .option("--dir <folder>", "the data folder of the server", dataDir())
 
+export const onStore = (parent: Command, usage: string, description: string): Command =>
+  onDataFolder(parent, usage, description).option(
+    "--db <address>",
+    "the PostgreSQL URL, if one is used (or set IMMUNITY_DB)",
+  )
+
 /** For an option that may be given several times. */
 export const gather = (one: string, before: readonly string[] = []): readonly string[] => [...before, one]
 

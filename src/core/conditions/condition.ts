@@ -42,6 +42,7 @@ export type Subject =
   | { readonly kind: "service-refused"; readonly service: string }
   // Data. `entries` would accept its gaps; there are none while an earlier gap has not been checked again.
   | { readonly kind: "protection-missing"; readonly region: RegionName; readonly entries: readonly string[] }
+  | { readonly kind: "backup-failing" }
   // Analysis
   | { readonly kind: "analysis-slowed" }
   | { readonly kind: "counters-unreadable" }
@@ -138,6 +139,8 @@ export function labelOf(subject: Subject): string {
       return `service ${subject.service}`
     case "protection-missing":
       return `protection ${subject.region}`
+    case "backup-failing":
+      return "backup"
     case "analysis-slowed":
       return "pace"
     case "counters-unreadable":

@@ -3,6 +3,7 @@ import { lastDrillNumber } from "../evolve/evolve-drill.ts"
 import { cancelDrill, endDrill } from "../instances/cancel-drill.ts"
 import { refusedIn } from "../instances/capacity.ts"
 import { placeFor } from "../instances/servers.ts"
+import { backupTest, backupTimeout } from "../model/backups.ts"
 import type { RegionName } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Drill, Region } from "../state/application.ts"
@@ -132,6 +133,8 @@ function rebuild(draft: Draft, drill: Drill): void {
         passed: undefined,
       }),
     )
+    if (draft.limits.hasBackup?.())
+      runs.push({ name: backupTest, job: `${draft.state.app}-backup-d${drill.number}`, passed: undefined })
     const took = Math.round((draft.at - drill.at) / 100) / 10
     draft.conclude(
       { type: "drill-ready", drill: drill.number, tests: runs },
@@ -160,6 +163,7 @@ function rebuild(draft: Draft, drill: Drill): void {
 
 function whatWentWrong(draft: Draft, drill: Drill): string | undefined {
   const failed = drill.tests.find(({ passed }) => passed === false)
+  if (failed?.name === backupTest) return "the newest backup could not be restored"
   if (failed) return `test ${failed.name} failed on the temporary copy`
   if (drill.crashes >= maxCrashes) return `its instances crashed ${drill.crashes} times`
   if (draft.at < drillDeadline(draft.state, drill)) return undefined
@@ -175,7 +179,8 @@ export function drillDeadline(app: Application, drill: Drill): Instant {
   if (drill.readyAt === undefined) return drill.at + deadline
   const known = app.rollouts[drill.pool]?.policy.tests ?? []
   const longest = known.reduce((sum, { name, timeout }) => sum + (tests.includes(name) ? timeout : 0), 0)
-  return drill.readyAt + deadline + longest
+  const isRestoring = drill.tests.some(({ name, passed }) => name === backupTest && passed === undefined)
+  return drill.readyAt + deadline + longest + (isRestoring ? backupTimeout : 0)
 }
 
 /** Ends instances by the usual handshake; those on a lost server end when it is back. */

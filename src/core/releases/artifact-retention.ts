@@ -13,7 +13,7 @@ const lastOnes = 5
  * The sorted artifacts that servers must keep: those of running and standby pools, active rollouts, the
  * newest release, and each region's last rollouts.
  */
-export function pinnedArtifacts(app: Application): readonly Digest[] {
+export function pinnedArtifacts(app: Application, count: number = lastOnes): readonly Digest[] {
   const rollouts = Object.values(app.rollouts).sort((a, b) => b.number - a.number)
   const needed = [
     ...placesOf(app)
@@ -23,7 +23,7 @@ export function pinnedArtifacts(app: Application): readonly Digest[] {
     ...app.regions.flatMap(({ name }) => {
       const here = rollouts.filter(({ region }) => region === name)
       const succeeded = here.filter(({ phase }) => phase.name === "succeeded")
-      return [...succeeded.slice(0, lastOnes), ...here.slice(0, lastOnes)]
+      return [...succeeded.slice(0, count), ...here.slice(0, count)]
     }),
   ]
   const releases = [

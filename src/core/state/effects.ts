@@ -122,6 +122,8 @@ export type JobSpec = {
   /** It gets neither configuration nor secrets. Older agents reject it. */
   | ({ readonly kind: "explore"; readonly release: ReleaseId } & ExplorationSpec)
   | DataJobSpec
+  /** Restores the newest backup into a throwaway folder. Only for an agent that reports `backups`. */
+  | { readonly kind: "verify-backup" }
   | (TestAction &
       JobVariables & {
         readonly kind: "test"

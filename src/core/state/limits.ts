@@ -13,6 +13,8 @@ export type Limits = {
   readonly slower?: string | undefined
   /** The probability of a false alarm that a new comparison may have, where the usual one is too much. */
   readonly alpha?: number | undefined
+  /** Whether a drill has a backup of the application to restore. */
+  readonly hasBackup?: (() => boolean) | undefined
   /** Local time in a time zone; the core has no calendar of its own. */
   readonly local?: ((at: Instant, zone: string) => LocalTime) | undefined
   /** The servers' last reports of their free capacity. */

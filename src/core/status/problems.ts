@@ -97,6 +97,7 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
     case "certificate-expiring":
     case "sticky-address-shared":
     case "protection-missing":
+    case "backup-failing":
     case "job-queued":
     case "instance-starting":
     case "analysis-slowed":

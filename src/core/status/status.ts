@@ -1,4 +1,5 @@
 import type { RolloutNumber } from "../model/ids.ts"
+import { failingBackup } from "./backups.ts"
 import * as commits from "./commits.ts"
 import {
   type Announcement,
@@ -85,6 +86,7 @@ const ranking: readonly Rule[] = [
   named("Degraded", "wait", problems.remaining),
   named("Degraded", "wait", traffic.isolatedErrors, "symptom"),
   idle.externalAnalysis,
+  named("Backup failed", "wait", failingBackup),
   named("Withdrawn", "wait", idle.withdrawnInProduction),
   named("Unused region", "wait", idle.unusedRegion),
   named("Unprotected", "wait", missingProtection, "symptom"),

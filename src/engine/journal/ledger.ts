@@ -38,6 +38,7 @@ type LedgerCallbacks = {
   readonly fenced: () => void
   /** The servers' last reports of their free capacity. */
   readonly capacity?: () => ObservedCapacity
+  readonly hasBackup?: () => boolean
   /** For the status that notifications include. */
   readonly conditions?: () => readonly Condition[]
 }
@@ -152,6 +153,7 @@ export class Ledger {
         slower: this.#budget.slower(input.at),
         alpha: this.#parts.falseAlarms?.alpha(input.at),
         local: localTime,
+        hasBackup: this.#callbacks.hasBackup,
         capacity: this.#callbacks.capacity?.(),
       })
       if ("refused" in decided) {

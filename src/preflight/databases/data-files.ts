@@ -70,12 +70,12 @@ export const dataFoldersIn = (home: string): readonly string[] =>
 /** The content of a region's data folders, the upper levels first. It follows no link inside them. */
 export async function listDataFiles(home: string): Promise<readonly DataFile[]> {
   const pause = yielder()
-  const files = folderNamesIn(home).flatMap((name) => describe(name, realPathIn(home, name)) ?? [])
+  const files = folderNamesIn(home).flatMap((name) => describeFile(name, realPathIn(home, name)) ?? [])
   for (const { name, path, kind } of files) {
     if (kind !== "folder") continue
     // A folder of uploads must not use up the limit before its neighbours are seen.
     for (const entry of entriesOf(path).slice(0, Math.floor((maxEntries - files.length) / 2))) {
-      const file = describe(join(name, entry.name), join(path, entry.name))
+      const file = describeFile(join(name, entry.name), join(path, entry.name))
       if (file) files.push(file)
       await pause()
     }
@@ -92,7 +92,7 @@ function entriesOf(folder: string): readonly Dirent[] {
 }
 
 /** Undefined for anything but a folder or a readable file. */
-function describe(name: string, path: string): DataFile | undefined {
+export function describeFile(name: string, path: string): DataFile | undefined {
   try {
     const found = lstatSync(path)
     const about = { name, path, bytes: found.size, modifiedAt: found.mtimeMs }

@@ -211,3 +211,15 @@ export function checkReadable(live: string): void {
   using db = connectTo(live, ":memory:")
   db.exec("SELECT count(*) FROM live.sqlite_master")
 }
+
+/** Reads every page of a copy. */
+export function checkIntact(file: string): void {
+  using db = new DatabaseSync(uriOf(file, "immutable=1"), { readOnly: true })
+  try {
+    if (scalarOf(db, "PRAGMA quick_check(1)") === "ok") return
+  } catch (error) {
+    // SQLITE_ERROR: the schema needs a function or a collation that only the application has.
+    if (((error as { readonly errcode: number }).errcode & 0xff) === 1) return
+  }
+  throw new Error("the database is damaged; run PRAGMA integrity_check on the original")
+}

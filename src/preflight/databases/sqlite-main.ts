@@ -2,10 +2,10 @@
 
 import { errorText } from "../../lib/error-text.ts"
 import { compare } from "./sqlite-compare.ts"
-import { checkReadable, copy, duplicate } from "./sqlite-copy.ts"
+import { checkIntact, checkReadable, copy, duplicate } from "./sqlite-copy.ts"
 import { prepare, recover, replace } from "./sqlite-restore.ts"
 
-const operations = { checkReadable, copy, duplicate, recover, prepare, replace, compare }
+const operations = { checkIntact, checkReadable, copy, duplicate, recover, prepare, replace, compare }
 export type SqliteOperations = typeof operations
 
 const [name = "", args = "[]"] = process.argv.slice(2)

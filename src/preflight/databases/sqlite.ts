@@ -20,7 +20,7 @@ import type { SqliteOperations } from "./sqlite-main.ts"
 import { outputOf, startTool } from "./tool.ts"
 
 /** SQLite blocks its caller, so each operation has a process of its own. */
-async function run<Name extends keyof SqliteOperations>(
+export async function runSqlite<Name extends keyof SqliteOperations>(
   name: Name,
   signal: AbortSignal,
   ...args: Parameters<SqliteOperations[Name]>
@@ -28,7 +28,8 @@ async function run<Name extends keyof SqliteOperations>(
   const main = join(import.meta.dirname, `sqlite-main${extname(import.meta.filename)}`)
   const argv = [process.execPath, "--no-warnings", main, name, JSON.stringify(args)]
   const env = { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE }
-  return JSON.parse(await outputOf(startTool(argv, { env, signal, isUrgent: name !== "compare" })))
+  const isUrgent = name !== "compare" && name !== "checkIntact"
+  return JSON.parse(await outputOf(startTool(argv, { env, signal, isUrgent })))
 }
 
 const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
@@ -43,7 +44,7 @@ export function sqliteDatabase(
   const path = realPathIn(home, name)
   const scope = { engine: "sqlite", name } as const
   async function save(file: string, signal: AbortSignal): Promise<Saved> {
-    await run("copy", signal, path, file, "whole")
+    await runSqlite("copy", signal, path, file, "whole")
     return { scope, content: Object.values((await describeFiles(file, [file], {})).checksums).join() }
   }
   async function checkRestore(): Promise<void> {
@@ -54,7 +55,7 @@ export function sqliteDatabase(
       )
   }
   async function recover({ signal }: RestoreContext): Promise<void> {
-    if (existsSync(path)) await run("recover", signal, path)
+    if (existsSync(path)) await runSqlite("recover", signal, path)
   }
   /** Returns a file with the content that the live one gets. */
   async function prepare(file: string, { scratch, signal }: RestoreContext): Promise<string> {
@@ -66,7 +67,7 @@ export function sqliteDatabase(
     requireRoom(scratch, sizeOf(file))
     requireRoom(dirname(path), 2 * sizeOf(file))
     const result = join(await mkdtemp(join(scratch, "sqlite-")), "result")
-    await run("prepare", signal, file, result, existsSync(path) ? path : undefined)
+    await runSqlite("prepare", signal, file, result, existsSync(path) ? path : undefined)
     return result
   }
   return {
@@ -77,21 +78,21 @@ export function sqliteDatabase(
     async copy(dir, extent, signal) {
       const [pristine, copy] = [join(dir, "environment", "pristine", name), join(dir, homeInside, name)]
       for (const file of [pristine, copy]) await mkdir(dirname(file), { recursive: true })
-      const omitted = await run("copy", signal, path, pristine, extent)
-      await run("duplicate", signal, pristine, copy)
+      const omitted = await runSqlite("copy", signal, path, pristine, extent)
+      await runSqlite("duplicate", signal, pristine, copy)
       return {
         activity: () => activityOf(name, copy),
         compare: async () => ({
           name,
           omitted,
           usesOmitted: extent === "schema" && omitted.length > 0,
-          ...(await run("compare", signal, pristine, copy, omitted)),
+          ...(await runSqlite("compare", signal, pristine, copy, omitted)),
         }),
         [Symbol.asyncDispose]: async () => undefined,
       }
     },
     save,
-    checkSnapshot: async (signal) => void (await run("checkReadable", signal, path)),
+    checkSnapshot: async (signal) => void (await runSqlite("checkReadable", signal, path)),
     checkRestore,
     async restoreBeside(file, snapshot, { signal }) {
       await verifiedDescription(file)
@@ -113,7 +114,7 @@ export function sqliteDatabase(
         },
         async commit() {
           if (!existsSync(path)) return placeBeside(result, path, basename(path), context.signal)
-          const failure = await run("replace", context.signal, result, path).catch((error: unknown) => {
+          const failure = await runSqlite("replace", context.signal, result, path).catch((error: unknown) => {
             throw new UnknownOutcome(errorText(error))
           })
           if (failure !== null) throw new Error(failure)
@@ -141,7 +142,7 @@ async function placeBeside(
     await rm(partial, { force: true })
     const created = openSync(partial, "wx", 0o600)
     try {
-      await run("duplicate", signal, file, `/proc/${process.pid}/fd/${created}`)
+      await runSqlite("duplicate", signal, file, `/proc/${process.pid}/fd/${created}`)
       const { uid, gid, mode } = fstatSync(folder)
       fchmodSync(created, mode & 0o666)
       if (process.getuid?.() === 0) fchownSync(created, uid, gid)

@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process"
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process"
 import { existsSync } from "node:fs"
 import type { Readable, Writable } from "node:stream"
 import { lowerSessionPriority, lowPriority } from "../../agent/low-priority.ts"
@@ -23,7 +23,10 @@ const setpriv = ["/usr/bin/setpriv", "/bin/setpriv"].find(existsSync)
 const endsWithParent = setpriv === undefined ? [] : [setpriv, "--pdeathsig", "KILL"]
 
 /** Starts a program at a low priority. It is killed when the signal is aborted or this process dies. */
-export function startTool(argv: readonly string[], { env = {}, isUrgent, signal }: ToolOptions): Tool {
+export function startTool(
+  argv: readonly string[],
+  { env = {}, isUrgent, signal }: ToolOptions,
+): Tool & { readonly child: ChildProcessWithoutNullStreams } {
   signal.throwIfAborted()
   const [file = "", ...args] = [...endsWithParent, ...(isUrgent ? [] : lowPriority), ...argv]
   const child = spawn(file, args, { cwd: "/", env, detached: true, signal, killSignal: "SIGKILL" })
@@ -41,7 +44,7 @@ export function startTool(argv: readonly string[], { env = {}, isUrgent, signal 
   })
   // The caller may await something else first.
   done.catch(() => undefined)
-  return { stdin: child.stdin, stdout: child.stdout, kill: () => void child.kill("SIGKILL"), done }
+  return { child, stdin: child.stdin, stdout: child.stdout, kill: () => void child.kill("SIGKILL"), done }
 }
 
 export function failureOf(

@@ -310,6 +310,12 @@ async function application(
       // It is checked again, and reported with its advice.
       .filter(({ kind }) => kind !== "protection-missing")
       .map(({ part, problem }): Diagnosis => ({ about: app, state: "problem", says: `${part}: ${problem}` }))
+    if (view.backup)
+      findings.push({
+        about: app,
+        state: view.backup.state === "restored" ? "well" : "note",
+        says: `backup: ${view.backup.sentence}`,
+      })
     return { view, findings }
   } catch (error) {
     // The application was removed since it was listed.

@@ -121,6 +121,14 @@ export const AppView = Type.Object({
   ),
   /** Conditions that do not stop instances, each with its fix. */
   warnings: Type.Optional(Type.Array(Type.String())),
+  /** Absent if there are neither backups nor production data. `takenAt`: of the newest complete one. */
+  backup: maybe(
+    Type.Object({
+      state: Type.Enum(["missing", "unverified", "restored", "failing"]),
+      sentence: Type.String(),
+      takenAt: maybe(Type.Number()),
+    }),
+  ),
   /** Absent without `release.copy`. */
   protection: Type.Optional(Type.Array(ProtectionView)),
   /** The consequences of a removal, one sentence each, and why a removal is not possible now. */

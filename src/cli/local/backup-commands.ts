@@ -1,0 +1,72 @@
+import type { Command } from "commander"
+import type { BackupOptions } from "../../backup/commands.ts"
+import type { RecoverOptions } from "../../backup/recover.ts"
+import type { Where } from "../../installation/backup.ts"
+import { exit, Stop } from "../../lib/exit.ts"
+import { onDataFolder, onStore } from "./command-options.ts"
+
+const withKey = ["--key <file>", "use this recovery key instead of the server's destination"] as const
+
+/** With a file, `backup` and `restore` handle only the store. Modules are loaded on demand. */
+export function addBackupCommands(program: Command): void {
+  const backup = onStore(
+    program,
+    "backup [file]",
+    "Back up the whole server with restic, or only its store to a file",
+  )
+    .hook("preSubcommand", (parent, command) => {
+      for (const [name, value] of Object.entries(parent.opts())) command.setOptionValue(name, value)
+    })
+    .action(async (file: string | undefined, where: Where, command: Command) =>
+      file === undefined
+        ? command.help({ error: true })
+        : (await import("../../installation/backup.ts")).backup(file, where),
+    )
+  const on = (usage: string, description: string): Command => onDataFolder(backup, usage, description)
+  onStore(backup, "set <destination>", "Send backups to /FOLDER, sftp:USER@HOST:PATH or s3:HOST/BUCKET")
+    .option("--every <duration>", "the time between backups (at first: 24h)")
+    .option("--keep <duration>", "the age at which backups are deleted (at first: 90d)")
+    .option("--verify-every <duration>", "the time between test restores, or never (at first: 7d)")
+    .option("--ssh-key <file>", "the private key for SFTP, without a passphrase")
+    .action(async (destination: string, options: BackupOptions) =>
+      (await import("../../backup/commands.ts")).setDestination(destination, options),
+    )
+  on("now", "Take a backup, and wait for it")
+    .option("--verify", "then restore it as a test")
+    .action(async (options: BackupOptions) => (await import("../../backup/commands.ts")).backUpNow(options))
+  on("verify", "Restore the newest backup into a temporary folder, as a test").action(async (where: Where) =>
+    (await import("../../backup/commands.ts")).verifyNow(where),
+  )
+  on("list", "List the backups at the destination")
+    .option(...withKey)
+    .option("--json", "print JSON")
+    .action(async (options: BackupOptions) => (await import("../../backup/commands.ts")).listBackups(options))
+  on("key", "Print the recovery key").action(async (where: Where) =>
+    (await import("../../backup/commands.ts")).printKey(where),
+  )
+  on("restic <arguments...>", "Run restic on the destination, such as to get one file")
+    .option(...withKey)
+    .action(async (args: readonly string[], options: BackupOptions) =>
+      (await import("../../backup/commands.ts")).runRestic(args, options),
+    )
+  on("off", "Stop taking backups; the existing ones remain").action(async (where: Where) =>
+    (await import("../../backup/commands.ts")).turnOff(where),
+  )
+
+  onStore(program, "restore [file]", "Restore an empty server with --key, or only its store from a file")
+    .option("--key <file>", "the recovery key that immunity backup set printed")
+    .option("--backup <name>", "one of immunity backup list (default: the newest)")
+    .option("--engine <socket>", "the socket of Docker or Podman (default: the usual places)")
+    .option("--partial", "restore the rest even if a part fails")
+    .action(async (file: string | undefined, options: Where & Partial<RecoverOptions>) => {
+      const { key, db, backup: name, engine, partial } = options
+      if (file !== undefined && (key ?? name ?? engine ?? partial) === undefined)
+        return (await import("../../installation/backup.ts")).restore(file, options)
+      if (key !== undefined && (file ?? db) === undefined)
+        return (await import("../../backup/recover.ts")).recover({ ...options, key })
+      throw new Stop(
+        exit.usage,
+        "use either immunity restore --key FILE for a whole server, or immunity restore FILE [--db URL] for a store",
+      )
+    })
+}

@@ -1,0 +1,115 @@
+import type { AppName, ServerName } from "./ids.ts"
+import type { Duration, Instant } from "./time.ts"
+
+/** Something that could not be saved or restored. Without `app`, it concerns every application. */
+export type BackupGap = { readonly app?: AppName | undefined; readonly problem: string }
+
+/** `failures`: consecutive attempts that have not succeeded, including one in progress. `gaps`: of the last that ended. */
+export type BackupAttempt = {
+  readonly at: Instant
+  readonly failures: number
+  readonly gaps: readonly BackupGap[]
+}
+
+/** What a server has done with its current destination. */
+export type BackupHistory = {
+  readonly backup?: BackupAttempt | undefined
+  readonly verification?: BackupAttempt | undefined
+  /** By application: the newest backup that lacks nothing of it. `contents`: its production data there. */
+  readonly saved?: Readonly<Record<AppName, { readonly at: Instant; readonly contents: readonly string[] }>>
+  /** By application: the time of the newest backup from which it was restored. */
+  readonly restored?: Readonly<Record<AppName, Instant>>
+  /** The time of the newest backup, which may be incomplete. */
+  readonly newestAt?: Instant | undefined
+}
+
+export type BackupSchedule = {
+  /** When the destination was set. */
+  readonly since: Instant
+  readonly every: Duration
+  /** 0: only in drills and on request. */
+  readonly verifyEvery: Duration
+}
+
+export type BackupReport = BackupSchedule & BackupHistory & { readonly isOnSameDisk: boolean }
+
+export type BackupWork = "backup" | "verification"
+
+/** A backup at the destination. `server` is unique to one installation. */
+export type StoredBackup = {
+  readonly name: string
+  readonly at: Instant
+  readonly server: string
+  readonly isComplete: boolean
+  readonly isVerified: boolean
+}
+
+const [hour, day] = [3_600_000, 86_400_000]
+const firstRetry: Duration = hour / 4
+
+/** Only the control plane's own server takes backups. */
+export const backupServer: ServerName = "local"
+
+/** The limit for taking or verifying one backup. */
+export const backupTimeout: Duration = 12 * hour
+
+/** The name of the drill's test that verifies the newest backup. No name in `tests` has a space. */
+export const backupTest = "backup restore"
+
+export const gapsOf = (app: AppName, gaps: readonly BackupGap[] = []): readonly BackupGap[] =>
+  gaps.filter((gap) => (gap.app ?? app) === app)
+
+export function isDue(work: BackupWork, report: BackupSchedule & BackupHistory, now: Instant): boolean {
+  const { saved = {}, restored = {}, newestAt = 0, [work]: attempt } = report
+  const every = work === "backup" ? report.every : report.verifyEvery
+  if (work === "verification" && (every === 0 || Object.keys(saved).length === 0)) return false
+  // The clock may have been set back.
+  if (!attempt || attempt.at > now + hour) return true
+  const isUnproven = attempt.failures > 0 || Object.keys(saved).some((app) => !Object.hasOwn(restored, app))
+  if (work === "verification" && isUnproven && newestAt > attempt.at) return true
+  const retry = Math.min(every, day, firstRetry * 2 ** (attempt.failures - 1))
+  return now >= attempt.at + (attempt.failures > 0 ? retry : every)
+}
+
+/** Allows for the time that the work takes, and for a retry. */
+export const isOverdue = (last: Instant, every: Duration, now: Instant): boolean =>
+  now > last + every + Math.max(hour, every / 4)
+
+/**
+ * The backups of one server to delete. Up to the age `keep`, it keeps all of two days, one a day for two weeks, and
+ * then one a week. An incomplete backup never takes the place of a complete one.
+ */
+export function expiredBackups<Backup extends StoredBackup>(
+  all: readonly Backup[],
+  { server, keep }: { readonly server: string; readonly keep: Duration },
+): readonly Backup[] {
+  const own = all.filter((one) => one.server === server).toSorted((a, b) => b.at - a.at)
+  // Ages count from the newest backup, so that nothing expires while backups fail.
+  const ageOf = ({ at }: Backup): Duration => (own[0]?.at ?? at) - at
+  const periods = Map.groupBy(
+    own.filter((one) => ageOf(one) <= keep),
+    (one) => {
+      const length = ageOf(one) < 2 * day ? 1 : ageOf(one) < 14 * day ? day : 7 * day
+      return `${one.isComplete} ${length} ${Math.floor(one.at / length)}`
+    },
+  )
+  const kept = new Set([
+    ...own.filter(({ isComplete }) => isComplete).slice(0, 3),
+    own.find(({ isVerified }) => isVerified),
+    ...[...periods.values()].map(([newest]) => newest),
+  ])
+  return own.filter((one) => !kept.has(one))
+}
+
+/** The backup to restore, or why the user must name one. `all` is sorted, newest first. */
+export function chooseBackup<Backup extends StoredBackup>(
+  all: readonly Backup[],
+  name: string | undefined,
+): Backup | string {
+  const [newest] = all
+  if (name !== undefined) return all.find((one) => one.name === name) ?? `there is no backup "${name}"`
+  if (!newest) return "the destination has no backups"
+  if (all.some(({ server }) => server !== newest.server))
+    return "the destination has backups of several servers"
+  return newest.isComplete ? newest : "the newest backup is incomplete"
+}

@@ -1,0 +1,57 @@
+import { expect, it } from "vitest"
+import { served } from "../../testing/core-scenarios.ts"
+import type { BackupReport } from "../model/backups.ts"
+import { reviewAlerts } from "./alerts.ts"
+import { backupProblem, backupSummary } from "./backups.ts"
+
+const [hour, day] = [3_600_000, 86_400_000]
+const { state: app, now } = served()
+const report: BackupReport = {
+  ...{ since: 0, every: day, verifyEvery: 7 * day, isOnSameDisk: false, newestAt: now },
+  backup: { at: now, failures: 0, gaps: [] },
+  saved: { papi: { at: now, contents: ["db"] } },
+  restored: { papi: now - 3 * day },
+}
+
+it("gives the age of the last backup, and of the last one that was restored", () => {
+  expect(backupSummary(app, report, ["local"], now + hour)?.sentence).toBe(
+    "taken 1h ago (configuration, db); the last one that passed a test restore is 3 days old",
+  )
+})
+
+it("points out production data that is in no backup", () => {
+  expect(backupSummary(app, undefined, [], now)).toBeUndefined()
+  expect(backupSummary(app, undefined, ["local"], now)?.state).toBe("missing")
+  expect(backupSummary(app, { ...report, saved: {} }, ["local"], now)?.state).toBe("missing")
+  expect(backupSummary(app, report, ["web-2"], now)).toMatchObject({
+    state: "missing",
+    sentence: expect.stringContaining("on web-2 is not backed up"),
+  })
+})
+
+it("reports only an application's own gaps, and those of the server", () => {
+  const problemOf = (owner?: string) =>
+    backupProblem(
+      app,
+      { ...report, backup: { at: now, failures: 1, gaps: [{ app: owner, problem: "broken" }] } },
+      now,
+    )
+  expect(["papi", undefined, "other"].map(problemOf)).toEqual(["broken", "broken", undefined])
+})
+
+it("announces a backup that never finishes", () => {
+  const at = now + 31 * hour
+  const hanging = { ...report, backup: { at: now + day, failures: 1, gaps: [] } }
+  expect(backupProblem(app, hanging, now + 25 * hour)).toBeUndefined()
+  const conditions = [{ kind: "backup-failing", message: backupProblem(app, hanging, at) ?? "" }] as const
+  const { presences } = reviewAlerts({ app, conditions, at }, new Map())
+  expect(reviewAlerts({ app, conditions, at: at + 60_000 }, presences).changes).toEqual([
+    {
+      event: {
+        type: "alert-raised",
+        alert: expect.objectContaining({ state: "Backup failed", topic: "hold" }),
+      },
+      because: expect.stringContaining("overdue"),
+    },
+  ])
+})

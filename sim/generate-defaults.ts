@@ -116,6 +116,7 @@ function projectOf(chance: Chance, { init }: Story): Partial<AppPlan> {
           ...own,
           ...some(0.85, "builds"),
           ...some(0.1, "image"),
+          ...some(0.15, "declares-services"),
         ]),
       ],
     },

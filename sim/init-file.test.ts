@@ -4,7 +4,7 @@ import { expect, it } from "vitest"
 import { isMap, isScalar, isSeq, parseDocument } from "yaml"
 import { type Described, pipelineFile } from "../src/tools/init/pipeline-file.ts"
 import { generateWithDefaults } from "./generate-defaults.ts"
-import { initFile } from "./init-file.ts"
+import { declarable, initFile } from "./init-file.ts"
 
 type Values = {
   readonly [Field in keyof Required<Described>]: readonly [Described[Field], ...Described[Field][]]
@@ -43,7 +43,9 @@ const values: Values = {
   buildConfig: [undefined, ["LEVEL"]],
   variables: [undefined, ["API_KEY"]],
   guessedVariables: [undefined, ["API_KEY"]],
-  services: [undefined, [{ name: "postgresql", variables: [], fixedIn: "code" }]],
+  services: [undefined, [{ name: "postgresql", variables: [], fixedIn: "code" }], declarable],
+  externalBecause: [undefined, "of --no-services"],
+  engineFor: [undefined],
   health: [undefined, "/", "/up"],
   healthHost: [undefined, "shop.example"],
   worker: [undefined, { isSingleton: false }, { isSingleton: true }],

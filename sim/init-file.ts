@@ -4,6 +4,12 @@ import type { AppPlan, InitPlan, Trait } from "./scenario.ts"
 
 export const releaseCommand = "migrate"
 
+/** One in the short form, and one with its own variable. */
+export const declarable: Described["services"] = [
+  { name: "postgresql", variables: [{ name: "DB_URL", part: "url" }] },
+  { name: "redis", variables: [{ name: "REDIS_URL", part: "url" }] },
+]
+
 /** The facts that `init` finds in a project with each trait. */
 const findings: Readonly<Record<Trait, Partial<Described>>> = {
   migrates: { release: releaseCommand },
@@ -12,6 +18,7 @@ const findings: Readonly<Record<Trait, Partial<Described>>> = {
   "explores-with-database": {
     explore: { services: ["postgresql"], env: { DATABASE_URL: "{{postgresql}}" } },
   },
+  "declares-services": { services: declarable },
   builds: { root: "..", build: "npm ci", buildEnv: { CI: "1" }, buildConfig: ["LEVEL"] },
   tests: { test: "node test.js", browser: true },
   "needs-settings": {
@@ -51,7 +58,6 @@ function projectOf({ name, strategy, sandbox, procfile }: AppPlan, traits: reado
     keepFor: "1h",
     ports: [8101, 8102],
     ...(isSingleton && { singleton: { scope: "region", because: "it locks its data" } }),
-    ...(sandbox === false && { services: [{ name: "postgresql", variables: [], fixedIn: "code" }] }),
     ...(procfile && {
       processes: [
         { name: "worker", start: "worker", isSingleton: false },
@@ -59,6 +65,7 @@ function projectOf({ name, strategy, sandbox, procfile }: AppPlan, traits: reado
       ],
     }),
   }
-  const project: Described = Object.assign(plain, ...traits.map((trait) => findings[trait]))
+  const fixed = sandbox === false && { services: [{ name: "postgresql", variables: [], fixedIn: "code" }] }
+  const project: Described = Object.assign(plain, ...traits.map((trait) => findings[trait]), fixed)
   return project.worker ? { ...project, worker: { isSingleton } } : project
 }

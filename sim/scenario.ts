@@ -108,6 +108,7 @@ export type Trait =
   | "copies"
   | "explores"
   | "explores-with-database"
+  | "declares-services"
   | "builds"
   | "tests"
   | "needs-settings"

@@ -26,6 +26,7 @@ export function addInitCommand(program: Command): void {
     .option("--test <command>", "the test command, which receives $IMMUNITY_URL")
     .option("--build <command>", "the build command")
     .option("--no-trial", "only read the project's files; do not build or run its code")
+    .option("--no-services", "declare no database servers, because you provide them, as on Kubernetes or AWS")
     .option("--no-explore", "do not try to explore the application in a browser, and leave that off")
     .option(
       "--trial-network",

@@ -12,6 +12,7 @@ import type { Guess } from "./guess.ts"
 import { packageProblem } from "./package-json.ts"
 import { pipelineFile } from "./pipeline-file.ts"
 import { type Project, projectIn } from "./project.ts"
+import { engineFor } from "./service-engine.ts"
 import { type Choice, chooseByTrial, chooseWithoutTrial } from "./trial/choice.ts"
 import type { TrialOptions } from "./trial/trial.ts"
 
@@ -20,6 +21,7 @@ export type InitOptions = {
   readonly start?: string
   readonly test?: string
   readonly build?: string
+  readonly services?: boolean
   readonly trial: boolean
   readonly trialNetwork?: boolean
 }
@@ -50,6 +52,7 @@ export async function describeProject(
     app,
     test: options.test,
     config: "env",
+    engineFor,
     keepFor: "1h",
     ports: await freePair(app),
   } as const
@@ -73,7 +76,8 @@ export async function describeProject(
     build: (options.build ?? found.build) || undefined,
   })
   const guesses = await guessesOf(project, options.start, folder)
-  const [first, ...others] = guesses.map((found) => withBuild({ ...found, root }))
+  const externalBecause = options.services === false ? "of --no-services" : undefined
+  const [first, ...others] = guesses.map((found) => withBuild({ ...found, root, externalBecause }))
   const fallback = withBuild(withoutGuess(own))
   const invalid = policyOf(first ?? fallback)
   if (typeof invalid === "string")

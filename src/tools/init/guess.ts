@@ -36,6 +36,8 @@ export type Guess = {
   /** The `variables` that were added without evidence; the trial removes each that it can. */
   readonly guessedVariables?: readonly string[] | undefined
   readonly services?: readonly ServiceUse[] | undefined
+  /** Why the file declares none of `services`. */
+  readonly externalBecause?: string | undefined
   /** Undefined: the default of the platform, or of the image. */
   readonly health: string | undefined
   readonly healthHost?: string | undefined
@@ -72,9 +74,11 @@ export type ConnectionVariable = {
   readonly scheme?: string | undefined
   /** The application appends the name of the database to the URL. */
   readonly endsWith?: "port" | "slash" | undefined
+  /** The number of a database of Redis other than 0, with which an example keeps a cache apart from a queue. */
+  readonly index?: string | undefined
 }
 
-/** A server that the application needs, and that the user provides in production. */
+/** A server that the application needs. The file declares it if the application can use a declared one. */
 export type ServiceUse = {
   readonly name: ServiceName
   readonly variables: readonly ConnectionVariable[]
@@ -85,6 +89,10 @@ export type ServiceUse = {
   readonly schemaFile?: string | undefined
   /** Where the address is fixed, so that all regions would share the server. */
   readonly fixedIn?: "code" | "build" | undefined
+  /** Its client of PostgreSQL insists on TLS unless that is turned off. */
+  readonly expectsTls?: boolean | undefined
+  /** Why a declared service did not work in the trial. */
+  readonly externalBecause?: string | undefined
 }
 
 export const isImage = ({ start }: Pick<Guess, "start">): boolean =>
@@ -96,7 +104,7 @@ export const isStatic = ({ start }: Pick<Guess, "start">): boolean =>
 /** A start command that fails, for a file that the user must complete. */
 export const missingStart = "echo 'Set start in immunity.yaml' >&2; exit 1"
 
-/** All configuration keys that the user must set. */
+/** All variables that the user or a declared service must set. */
 export const variablesToSet = ({ services = [], variables = [] }: Guess): readonly string[] =>
   union(
     services.flatMap((service) => service.variables.map(({ name }) => name)),

@@ -3,17 +3,29 @@ import { basename } from "node:path"
 import { databaseFolder } from "./folders.ts"
 import { type Guess, variablesToSet } from "./guess.ts"
 import type { Project } from "./project.ts"
+import { declaredUses, externalUses, withoutDeclaredVariables } from "./variables/declarations.ts"
 
 /** Committing the file starts the first release, so any configuration has to be in place before that. */
 export function nextSteps(project: Project, app: string, found: Guess): string {
-  const { release, processes = [], buildConfig = [], services = [], data = [], worker } = found
+  const {
+    release,
+    processes = [],
+    buildConfig = [],
+    variables,
+    data = [],
+    worker,
+  } = withoutDeclaredVariables(found)
+  const [services, declares] = [externalUses(found), declaredUses(found).length > 0]
   const hasSandbox =
     !worker && found.singleton?.scope !== "server" && !services.some(({ fixedIn }) => fixedIn)
   const mayUseServer =
     (release !== undefined && !data.some((folder) => folder.endsWith(databaseFolder))) || processes.length > 0
-  const sharesData = hasSandbox && (services.length > 0 || mayUseServer)
-  const hasVariables = variablesToSet(found).length > 0
-  const existing = [".env.production", ".env", ".env.local"].find((name) => project.read(name) !== undefined)
+  const sharesData = hasSandbox && (services.length > 0 || (mayUseServer && !declares))
+  const hasVariables = variablesToSet({ ...found, services, variables }).length > 0
+  // An address in one of these files would replace the service in every region.
+  const existing = declares
+    ? undefined
+    : [".env.production", ".env", ".env.local"].find((name) => project.read(name) !== undefined)
   if (!hasVariables && existing === undefined && buildConfig.length === 0 && !sharesData)
     return `Next: immunity validate, commit it, immunity serve, ${adding(app)}`
   const importing = (source: string): string =>

@@ -1,7 +1,9 @@
 import { parse } from "yaml"
 import { shellPath } from "../../core/model/shell.ts"
+import type { ServiceName } from "../../services/engines.ts"
 import { type Guess, isImage, isStatic, type ProcessType } from "./guess.ts"
 import { isHealthRoute } from "./routes.ts"
+import { declarationsOf, withoutDeclaredVariables } from "./variables/declarations.ts"
 
 /** The keys that do not depend on how the project runs. */
 export type Settings = {
@@ -12,6 +14,8 @@ export type Settings = {
   readonly copiesData?: boolean | undefined
   readonly notCopiedBecause?: string | undefined
   readonly keepFor?: string | undefined
+  /** The engine of a declared service, with its version. */
+  readonly engineFor?: ((family: ServiceName) => string) | undefined
   /** The listen ports of the sandbox and of production. */
   readonly ports: readonly [number, number]
 }
@@ -21,7 +25,8 @@ export type Described = Omit<Guess, "by" | "notes"> & Settings
 type Lines = readonly (string | false | undefined)[]
 
 /** The text of a first immunity.yaml. */
-export function pipelineFile(described: Described): string {
+export function pipelineFile(given: Described): string {
+  const described = withoutDeclaredVariables(given)
   const { app, start, release, processes = [], buildConfig, test, browser, worker, drift } = described
   const steps = [described.build ?? [], described.afterBuild ?? []].flat()
   const build = steps.join(" && ")
@@ -54,6 +59,7 @@ export function pipelineFile(described: Described): string {
       "processes",
       processes.map((type) => processLine({ ...type, start: withExports(described, type.start) })),
     ),
+    ...section("services", serviceLines(described)),
     ...section("run", runLines(described)),
     described.singleton &&
       "metrics: { list: { error_rate: { max: 5% } } }   # without a baseline, this limit stops a bad release",
@@ -73,6 +79,17 @@ function withExports({ exports = {}, folder }: Pick<Guess, "exports" | "folder">
   const command = folder === undefined ? own : `cd ${shellPath(folder)} && ${own}`
   const assignments = Object.entries(exports).map(([variable, code]) => `${variable}=${code}`)
   return assignments.length === 0 ? command : `export ${assignments.join(" ")}; ${command}`
+}
+
+function serviceLines({ engineFor = (family) => family, ...found }: Described): Lines {
+  return declarationsOf(found).flatMap(({ name, family, variables, isUsual }) =>
+    isUsual
+      ? `${name}: ${engineFor(family)}   # one for each region; sets ${Object.keys(variables)}`
+      : section(name, [
+          `engine: ${engineFor(family)}   # one for each region`,
+          ...section("variables", entryLines(variables)),
+        ]),
+  )
 }
 
 function runLines(described: Described): Lines {
@@ -103,10 +120,7 @@ function exploreLines({ explore }: Described): Lines {
   const comment = "# a browser uses each release on an empty database, and compares it with the previous one"
   const lines = [
     list("services", explore.services, "disposable servers"),
-    ...section(
-      "env",
-      Object.entries(explore.env).map(([variable, value]) => `${variable}: ${quoted(value)}`),
-    ),
+    ...section("env", entryLines(explore.env)),
   ].filter(Boolean)
   return lines.length === 0
     ? [`explore: true   ${comment}`]
@@ -150,10 +164,9 @@ const name = (text: string): string => (isPlain(text) ? text : quoted(text))
 const isPlain = (name: string): boolean => /^[a-z][a-z0-9-]*$/.test(name) && parse(name) === name
 
 const quoted = (text: string): string => JSON.stringify(text)
-const entries = (env: Guess["env"]): string =>
-  Object.entries(env)
-    .map(([name, value]) => `${name}: ${quoted(value)}`)
-    .join(", ")
+const entryLines = (env: Guess["env"]): readonly string[] =>
+  Object.entries(env).map(([name, value]) => `${name}: ${quoted(value)}`)
+const entries = (env: Guess["env"]): string => entryLines(env).join(", ")
 
 /** Builds have no network by default; a build that clearly downloads packages gets it explicitly. */
 const needsNetwork = (build: string): boolean =>

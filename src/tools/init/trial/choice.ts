@@ -5,6 +5,7 @@ import { safe } from "../../../lib/terminal.ts"
 import { findNamespaces } from "../../../preflight/throwaway/namespaces.ts"
 import { services } from "../../../services/engines.ts"
 import { type Guess, isImage, missingStart } from "../guess.ts"
+import { externalUses } from "../variables/declarations.ts"
 import { isUsed } from "./connections.ts"
 import { isBroken } from "./run-report.ts"
 import { runTrial, type TrialOptions } from "./trial.ts"
@@ -110,7 +111,9 @@ function verdictOf(result: Result): readonly string[] {
     others > 0 && `${others} other ${others === 1 ? "page" : "pages"} loaded`,
   ].filter((part) => typeof part === "string" && part !== "")
   const condition =
-    uses.length > 0 || found.variables?.length ? " once you have provided what is listed below" : ""
+    externalUses(found).length > 0 || found.variables?.length
+      ? " once you have provided what is listed below"
+      : ""
   return [
     `This file works${condition}: ${new Intl.ListFormat("en").format(evidence.map(String))}.`,
     ...(titles(false)

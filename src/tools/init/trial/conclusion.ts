@@ -1,5 +1,6 @@
 import { causesIn, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf } from "../../../agent/diagnosis/remedy.ts"
+import { copiedData } from "../copied-data.ts"
 import { type Guess, isImage } from "../guess.ts"
 import { javaTemporaryFolder } from "../stacks.ts"
 import { singleWriterFile } from "./place-writes.ts"
@@ -12,7 +13,7 @@ export function conclude(
   trial: TrialState,
   found: Guess,
   site: Site | undefined,
-  { coexistence, log, pagesLog = "", connections }: RunReport,
+  { coexistence, log, pagesLog = "", connections, tableCount }: RunReport,
   { app }: Context,
 ): Step {
   const { restartFailed, repeatFailed, sharedFiles: [shared] = [] } = coexistence ?? {}
@@ -56,6 +57,11 @@ export function conclude(
     site?.rejectsOtherHosts && "it rejects unknown host names; add yours to those that it allows",
     missing &&
       `its first page refers to ${missing.path}, which returns 404; check that the build creates static files and that the application serves them`,
+    tableCount &&
+      found.release === undefined &&
+      found.otherReleases?.length &&
+      "what" in copiedData(found) &&
+      "it migrates when it starts, so its migrations get no trial and no snapshot; move that command to release.run, and set release.copy to true",
     found.processes?.length && "the trial did not start the process types",
   ].filter((note) => typeof note === "string")
   const drift = shared === undefined ? undefined : "report"

@@ -1,19 +1,16 @@
 import { posix } from "node:path"
 import type { Connection } from "../../../preflight/throwaway/routes.ts"
 import type { ServiceRequest } from "../../../preflight/throwaway/service-script.ts"
-import { buildHost, connectionStandIn } from "../../../preflight/throwaway/stand-ins.ts"
-import { services } from "../../../services/engines.ts"
+import { type ServiceName, services } from "../../../services/engines.ts"
 import type { Guess, ServiceUse } from "../guess.ts"
 import type { Project } from "../project.ts"
-import { cutUrl, postgresqlVariables, serviceUse } from "../variables/connections.ts"
+import { postgresqlVariables, serviceUse } from "../variables/connections.ts"
+import { declaredUses, externalUses } from "../variables/declarations.ts"
 import type { RunReport } from "./run-report.ts"
 import type { Context, Correction } from "./trial-state.ts"
 
-export const serviceRequests = (
-  { services: uses = [] }: Guess,
-  project: Project,
-): readonly ServiceRequest[] =>
-  uses.map(({ name, databases, users, schemaFile }) => ({
+export const serviceRequests = (found: Guess, project: Project): readonly ServiceRequest[] =>
+  externalUses(found).map(({ name, databases, users, schemaFile }) => ({
     name,
     databases,
     users,
@@ -25,18 +22,6 @@ export const serviceRequests = (
         .map(project.read)
         .join(";\n"),
   }))
-
-/** The values that lead an instance, or a build, to the disposable services. */
-export const connectionValues = ({ services: uses = [] }: Guess, isBuild: boolean): Record<string, string> =>
-  Object.fromEntries(
-    uses.flatMap(({ name: service, variables, databases, fixedIn }) =>
-      variables.map(({ name, part, scheme, endsWith }) => {
-        const host = isBuild && fixedIn !== "build" ? buildHost : undefined
-        const value = connectionStandIn(service, part, { scheme, host, database: databases?.[0] })
-        return [name, part === "url" ? cutUrl(value, endsWith) : value]
-      }),
-    ),
-  )
 
 export const mainService = ({ services: uses = [] }: Guess): ServiceUse | undefined =>
   uses.find(({ name }) => name !== "redis")
@@ -75,6 +60,46 @@ export function withCalledService(
     found: withService(isMain ? withoutService(found, main) : found, use),
     because: `it connects to ${services[called.service].title}`,
   }
+}
+
+const wantsTls =
+  /does not support SSL|SSL is not enabled on the server|server refused TLS|rejected SSL upgrade/i
+
+/** How each engine, or a usual client of it, reports a login that it refuses. */
+const refusedLogin: Readonly<Record<ServiceName, RegExp>> = {
+  postgresql: /password authentication failed|no password supplied|SASL: |SCRAM authentication requires/,
+  mysql: /Access denied for user|ER_NOT_SUPPORTED_AUTH_MODE/,
+  mongodb: /requires authentication|Mongo\w*Error: Authentication failed/,
+  redis: /\b(NOAUTH|WRONGPASS)\b|redis\.exceptions\.AuthenticationError/,
+}
+
+/** Adapts a declared service that the application could not use, or else leaves that server to the user. */
+export function withUsableService(
+  found: Guess,
+  { connections, log, pagesLog = "" }: RunReport,
+): Correction | undefined {
+  for (const use of declaredUses(found)) {
+    const { title } = services[use.name]
+    const insistsOnTls = use.name === "postgresql" && wantsTls.test(log + pagesLog)
+    if (insistsOnTls && !use.expectsTls)
+      return {
+        found: withService(found, { ...use, expectsTls: true }),
+        because: `it expects TLS from ${title}, so the file turns that off`,
+      }
+    const externalBecause = [
+      insistsOnTls && "the application insists on TLS",
+      connections.some(({ service, isDeclared }) => service === use.name && !isDeclared) &&
+        "no variable changes the port that the application uses",
+      refusedLogin[use.name].test(log + pagesLog) &&
+        "the application did not sign in with the generated password",
+    ].find(Boolean)
+    if (externalBecause)
+      return {
+        found: withService(found, { ...use, externalBecause }),
+        because: `${title} cannot be a declared service, because ${externalBecause}`,
+      }
+  }
+  return undefined
 }
 
 /** Removes the server of an application that offers a choice, and uses SQLite by default. */

@@ -34,11 +34,10 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     const address =
       "process.env.DATABASE_URL ?? `host=$" + '{process.env.DB_HOST ?? "localhost"} user=postgres`'
     const { stdout, file } = await init({ ...shop(address, { migrate: "node up.js" }), ...migrated })
-    expect(stdout).toMatch(
-      /This file works.*it used a disposable PostgreSQL.*\n {2}DATABASE_URL=postgres:.*sandbox\.env/s,
-    )
-    expect(stdout).not.toContain("DB_HOST")
+    expect(stdout).toMatch(/This file works: it used a disposable PostgreSQL.*To use an existing database/s)
+    expect(stdout).not.toMatch(/DB_HOST|\.env/)
     expect(file).toMatchObject({
+      services: { db: expect.stringMatching(/^postgresql:\d+$/) },
       release: { run: "npm run migrate", copy: true },
       regions: [{ name: "sandbox" }, { name: "production" }],
     })
@@ -46,7 +45,27 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
 
   it("gets the variables of the driver if its code names none", async () => {
     const { stdout } = await init({ ...shop('"-X"', { migrate: "node up.js" }), ...migrated })
-    expect(stdout).toMatch(/This file works.*\n {2}PGHOST=/s)
+    expect(stdout).toMatch(/This file works.*Immunity sets PGHOST, PGPORT/s)
+  })
+
+  it("turns TLS off for a driver that requires it by default", async () => {
+    const address = '(process.env["PGSSL" + "MODE"] = "require", process.env.DATABASE_URL)'
+    const { stdout, file } = await init({ ...shop(address, { migrate: "node up.js" }), ...migrated })
+    expect(stdout).toContain("This file works:")
+    expect(file.services.db.variables.DATABASE_URL).toMatch(/^.\{url\}\?sslmode=disable$/)
+  })
+
+  it.for([
+    ["of --no-services", "", ["--no-services"]],
+    ["the application insists on TLS", '.split("?")[0] + "?sslmode=require"', []],
+    ["the application did not sign in", ' + "?password=mine"', []],
+  ] as const)("gets an external database because %s", async ([because, change, args]) => {
+    const files = shop(`process.env.DATABASE_URL${change}`, { migrate: "node up.js" })
+    const { stdout, file } = await init({ ...files, ...migrated }, { args })
+    expect(stdout).toMatch(
+      new RegExp(`This file works.*because ${because}.*DATABASE_URL=postgres:.*sandbox.env`, "s"),
+    )
+    expect(file.services).toBeUndefined()
   })
 
   it("has no sandbox if its code fixes the address, and gets its database and its schema", async () => {

@@ -3,15 +3,13 @@ import { type Built, explorationSpec } from "../../../core/exploration/spec.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { ReleaseBrowser, type ReleaseBrowserOptions } from "../../../preflight/exploration/release-browser.ts"
 import type { Guess } from "../guess.ts"
+import { externalUses } from "../variables/declarations.ts"
 
 const trialSteps = 30
 
 /** The values are committed, so a random secret is replaced by one that nobody can take for a real one. */
-export const standInsOf = (
-  { services = [] }: Guess,
-  values: Readonly<Record<string, string>>,
-): Guess["explore"] => ({
-  services: services.map(({ name }) => name),
+export const standInsOf = (found: Guess, values: Readonly<Record<string, string>>): Guess["explore"] => ({
+  services: externalUses(found).map(({ name }) => name),
   env: Object.fromEntries(
     Object.entries(values).map(([name, value]) => [
       name,

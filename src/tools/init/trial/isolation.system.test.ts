@@ -94,7 +94,7 @@ describe.for([
     skip(title === "as root" && !isRoot)
     const outside = await mocks()
     const { stdout } = await init(application(outside, isImage), { ...options, uid })
-    expect(stdout).toMatch(/This file works.*it used a disposable Redis.*\n {2}REDIS_URL=/s)
+    expect(stdout).toMatch(/This file works.*it used a disposable Redis.*Immunity sets REDIS_URL/s)
     expect([outside.connections(), readFileSync(outside.file, "utf8")]).toEqual([0, "real"])
     if (isImage) expect(engine?.command("ps", "--all", "--quiet")).toBe("")
   })
@@ -115,7 +115,7 @@ describe.for([
     const before = images()
     const { running, leftovers, temporary } = start(application(await mocks(), isImage), options)
     const exists = (path: string) => globSync(join(temporary, "*", path)).length > 0
-    const isRunning = () => exists("environment/shared/redis/ready") && exists("logs/first.log")
+    const isRunning = () => exists("environment/shared/service.redis/ready") && exists("logs/first.log")
     await expect.poll(isRunning, { timeout: 240_000, interval: 20 }).toBe(true)
     running.child.kill("SIGKILL")
     await expect(running).rejects.toThrow()

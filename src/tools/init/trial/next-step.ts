@@ -8,6 +8,7 @@ import {
   withCalledService,
   withObservedServices,
   withoutUnusedServer,
+  withUsableService,
 } from "./connections.ts"
 import { otherPlacements, placeWrites } from "./place-writes.ts"
 import { failureOf, problemOf } from "./problems.ts"
@@ -20,7 +21,10 @@ import { type Context, retry, type Step, type TrialState } from "./trial-state.t
 export function nextStep(trial: TrialState, observation: RunReport, context: Context): Step {
   const { outcome, writes } = observation
   const { found } = trial
-  const called = withCalledService(found, observation, context) ?? withoutUnusedServer(found, observation)
+  const called =
+    withCalledService(found, observation, context) ??
+    withoutUnusedServer(found, observation) ??
+    withUsableService(found, observation)
   if (called) return retry({ ...trial, found: called.found }, called.because)
   const ofReleaseCommand = writes.filter(({ by }) => by === "release-command")
   const migrated = placeWrites(found, ofReleaseCommand, context.files)

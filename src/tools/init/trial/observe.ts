@@ -5,6 +5,7 @@ import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import type { RunPolicy } from "../../../core/model/policy.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import type { InstanceSockets } from "../../../ports/compute.ts"
+import { familyOf } from "../../../preflight/throwaway/declared-services.ts"
 import { type Launch, Runner } from "../../../preflight/throwaway/runner/runner.ts"
 import type { Throwaway } from "../../../preflight/throwaway/throwaway.ts"
 import { ThrowawayUnavailable } from "../../../preflight/throwaway/unavailable.ts"
@@ -32,9 +33,13 @@ export async function observe(throwaway: Throwaway, request: RunRequest): Promis
       sqlService && observed.outcome.kind === "running"
         ? await throwaway.query(sqlService, countTables)
         : undefined
+    const declared = throwaway.called().flatMap((one) => familyOf(one) ?? [])
     return {
       ...observed,
-      connections: throwaway.connections(),
+      connections: [
+        ...declared.map((service) => ({ service, isAtStandIn: true, isDeclared: true }) as const),
+        ...throwaway.connections(),
+      ],
       tableCount: rows ? Number(rows) : undefined,
       hasSqlite: await hasSqliteFile(dataFolderOf(request)),
     }

@@ -31,6 +31,7 @@ it.each([
     ["public/uploads", "storage", "unheard-of"],
     [],
   ],
+  [["conf/messages.mo"], [], ["scratch"]],
   [["data/db.json"], ["data"], []],
   [["tmp/x", "tmp/queue.sqlite", "tmp/y"], ["tmp"], []],
   [["cache/x", "cache/uploads/a.png"], ["cache"], []],

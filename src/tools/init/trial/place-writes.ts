@@ -15,7 +15,8 @@ const linkedScratch = "scratch"
 
 /** Python does without its caches, and packages only test whether their folders are writable. */
 const optional = /(^|\/)(__pycache__(\/|$)|\.packages\/)/
-const scratchFile = /\.(log(\.\d+)?|pid|sock|lock|tmp)$/i
+/** A .mo file is a compiled translation. */
+const scratchFile = /\.(log(\.\d+)?|pid|sock|lock|tmp|mo)$/i
 const dataFile = /(^|\/)(db|data|database|store)\.\w+$/i
 const code = /\.([cm]?[jt]sx?|py|rb|php|go|java|pl|sql|prisma)$/
 const uploads = /(^|\/)(uploads?|attachments)(\/|$)/i

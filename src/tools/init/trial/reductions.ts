@@ -83,7 +83,7 @@ export function worksAlike(found: Guess, { outcome, connections }: RunReport, be
     site?.otherPages.filter((page) => !isBroken(page)).length ?? 0
   const callsOf = (all: RunReport["connections"]): string =>
     all
-      .map(({ service, isAtStandIn }) => `${service} ${isAtStandIn}`)
+      .map(({ service, isAtStandIn, isDeclared }) => `${service} ${isAtStandIn} ${isDeclared}`)
       .toSorted()
       .join()
   const kept = before.connections.filter(({ service }) =>

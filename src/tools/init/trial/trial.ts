@@ -14,8 +14,9 @@ import { routesOf } from "../routes.ts"
 import { sourceOf } from "../source.ts"
 import { catalogOf, variableNamed } from "../variables/catalog.ts"
 import { scopeOf } from "../variables/configuration.ts"
+import { connectionValues, externalUses, withoutDeclaredVariables } from "../variables/declarations.ts"
 import { standInFor } from "../variables/settings.ts"
-import { connectionValues, serviceRequests, sqlService } from "./connections.ts"
+import { serviceRequests, sqlService } from "./connections.ts"
 import { standInsOf, tryExploration } from "./exploration.ts"
 import { nextStep } from "./next-step.ts"
 import { observe } from "./observe.ts"
@@ -64,7 +65,16 @@ export async function runTrial(
   const { dir } = temporary
   const { app, folder, project, engine, isIsolated } = options
   const builds = new Builds({ dir, app, engine, isIsolated, source: archiveSource(folder, project, dir) })
-  const tryGuess = (guess: Guess): Promise<Result> => new GuessTrial(dir, builds, guess, options).run()
+  const tryGuess = async (guess: Guess): Promise<Result> => {
+    const trial = new GuessTrial(dir, builds, guess, options)
+    const result = await trial.run()
+    if (result.kind !== "stopped" || !trial.hasCalledService) return result
+    // An application may hide the reason why it could not sign in.
+    options.report("Trying it with servers that accept any login")
+    const externalBecause = "the application worked only with a server that offers TLS and accepts any login"
+    const other = await new GuessTrial(dir, builds, { ...guess, externalBecause }, options).run()
+    return other.kind === "works" ? other : result
+  }
   let best = await tryGuess(guesses[0])
   for (const guess of guesses.slice(1)) {
     if (best.kind !== "stopped" || best.isPlausible) break
@@ -86,6 +96,8 @@ class GuessTrial {
   readonly #routes: readonly string[]
   /** They stay the same, so that a build can be reused. */
   readonly #standIns = new Map<string, string>()
+  /** Whether the latest run connected to a declared service. */
+  hasCalledService = false
 
   constructor(dir: string, builds: Builds, guess: Guess, options: TrialOptions) {
     this.#dir = dir
@@ -123,6 +135,7 @@ class GuessTrial {
           return { kind: "untried", found: valid, because: error.message }
         throw error
       }
+      this.hasCalledService = run.observation.connections.some(({ isDeclared }) => isDeclared)
       if (run.observation.hasSqlite) trial = { ...trial, found: { ...trial.found, hasSqlite: true } }
       const step = nextStep(trial, run.observation, run.context)
       if (step.kind !== "retry")
@@ -181,13 +194,13 @@ class GuessTrial {
   }
 
   #valuesOf(found: Guess, isBuild: boolean): Readonly<Record<string, string>> {
-    const names = found.variables ?? []
+    const names = withoutDeclaredVariables(found).variables ?? []
     for (const name of names.filter((one) => !this.#standIns.has(one)))
       this.#standIns.set(name, standInFor(variableNamed(this.#known.catalog, name)))
     return {
       ...Object.fromEntries([...this.#standIns].filter(([name]) => names.includes(name))),
       // With a network, the stand-in address would be this machine's.
-      ...connectionValues(found, isBuild || !this.#options.isIsolated),
+      ...connectionValues(externalUses(found), isBuild || !this.#options.isIsolated),
     }
   }
 
@@ -223,6 +236,7 @@ class GuessTrial {
       dir,
       engine,
       isImage: isImage(found),
+      declared: policy.run.services,
       services: serviceRequests(found, project),
       hidden: [folder, dataDir()],
     }
@@ -234,7 +248,7 @@ class GuessTrial {
       digest: build.digest,
       run: { ...policy.run, env: { ...policy.run.env, ...node } },
       release,
-      variables: this.#valuesOf(found, false),
+      variables: { ...this.#valuesOf(found, false), ...throwaway.variablesOf(policy.run.services) },
       purpose,
       paths: union([found.health ?? "/"], usualPaths, this.#routes),
       routes: this.#routes,

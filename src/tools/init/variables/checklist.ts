@@ -3,13 +3,20 @@ import { type ConnectionVariable, type Guess, type ServiceUse, variablesToSet } 
 import type { Catalog, Variable } from "./catalog.ts"
 import { variableNamed } from "./catalog.ts"
 import { cutUrl } from "./connections.ts"
+import {
+  type Declaration,
+  declarationsOf,
+  externalUses,
+  whyExternal,
+  withoutDeclaredVariables,
+} from "./declarations.ts"
 import { furtherVariables, kindOf, localHosts, ownAddress } from "./settings.ts"
 
 const maxFurther = 12
 
 /** The servers and variables to provide for production, the latter in the format of a `.env` file. */
 export function checklist(found: Guess, catalog: Catalog, isTried: boolean): readonly string[] {
-  const { services: uses = [], variables = [] } = found
+  const [uses, { variables = [] }] = [externalUses(found), withoutDeclaredVariables(found)]
   const lines = [
     ...uses.flatMap((use) => use.variables.map((variable) => connectionLine(use, variable))),
     ...variables.map((name) => settingLine(variableNamed(catalog, name))),
@@ -19,7 +26,8 @@ export function checklist(found: Guess, catalog: Catalog, isTried: boolean): rea
   )
   const more = further.length > maxFurther ? ` and ${further.length - maxFurther} more` : ""
   return [
-    ...uses.map(serviceLine),
+    ...declarationLines(declarationsOf(found)),
+    ...uses.map((use) => serviceLine(use, whyExternal(use, found))),
     ...(lines.length > 0 ? ["Write these variables to production.env, and keep that file out of git:"] : []),
     ...lines.map((line) => `  ${line}`),
     ...(further.length > 0
@@ -30,18 +38,28 @@ export function checklist(found: Guess, catalog: Catalog, isTried: boolean): rea
   ]
 }
 
-function serviceLine({ name, databases = [], users = [], schemaFile, fixedIn }: ServiceUse): string {
+function declarationLines(declared: readonly Declaration[]): readonly string[] {
+  if (declared.length === 0) return []
+  const titles = declared.map(({ family }) => services[family].title)
+  const names = declared.flatMap(({ variables }) => Object.keys(variables))
+  return [
+    `Each region gets its own empty ${titles.join(" and ")}, and Immunity sets ${names.join(", ")}. The server needs Docker, Podman or the declared programs.`,
+    "To use an existing database instead, set its variables with immunity config set --region production before you commit.",
+  ]
+}
+
+function serviceLine(
+  { name, databases = [], users = [], schemaFile, fixedIn }: ServiceUse,
+  because: string | undefined,
+): string {
   const { title, port } = services[name]
   const names = [...databases.map((one) => `the database ${one}`), ...users.map((one) => `the user ${one}`)]
   return [
     fixedIn === "code"
       ? `Provide ${title} on the server itself, at localhost:${port}, with the login in the project's files, because the trial found no variable that changes that address`
-      : `Provide ${title}; Immunity does not host it`,
-    fixedIn === "build" ? "The build stores its address in the release" : [],
+      : `Provide ${title}; the file declares no service for it, because ${because}`,
     names.length > 0 ? `It needs ${names.join(" and ")}` : [],
-    schemaFile === undefined
-      ? []
-      : `Load ${schemaFile} into it once, because no command that creates the tables was found`,
+    schemaFile === undefined ? [] : `Load ${schemaFile} into it once`,
     "",
   ]
     .flat()

@@ -156,17 +156,21 @@ export function serviceUse(
   isMain: boolean,
 ): ServiceUse {
   const own = candidatesIn(catalog).filter(({ service }) => service === name || (isMain && !service))
-  if (own.length === 0 && name === "postgresql") return { name, variables: postgresqlVariables }
+  const tls = name === "postgresql" &&
+    /lib\/pq \S+$/m.test(textOf(project, /go\.mod$/)) && { expectsTls: true }
+  if (own.length === 0 && name === "postgresql") return { name, variables: postgresqlVariables, ...tls }
   const hasAddress = own.some(({ part }) => part === "url" || part === "host")
 
   return {
     name,
+    ...tls,
     variables: own.map(({ name: variable, part, scheme }) => ({
       name: variable,
       // Alone, a variable such as DATABASE holds the whole address.
       part: !hasAddress && part === "database" && !/NAME$/i.test(variable) ? "url" : part,
       scheme: scheme ?? usualScheme(name, project),
       endsWith: urlEnd(variableNamed(catalog, variable)),
+      index: /^rediss?:.*\/([1-9]|1[0-5])$/.exec(variableNamed(catalog, variable).example ?? "")?.[1],
     })),
   }
 }

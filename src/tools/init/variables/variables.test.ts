@@ -105,9 +105,9 @@ new Stripe(process.env.STRIPE_KEY); process.env.LOG_LEVEL ?? "info"; process.env
   )
   const known = found(files)
   expect(known && checklist(known, catalogOf(projectOf(files)), true)).toEqual([
-    "Provide PostgreSQL; Immunity does not host it.",
+    expect.stringContaining("its own empty PostgreSQL, and Immunity sets DATABASE_URL."),
+    expect.stringContaining("To use an existing database"),
     expect.stringContaining("production.env"),
-    "  DATABASE_URL=postgres://USER:PASSWORD@HOST:5432/DATABASE",
     "  JWT_EXPIRES_IN=30d   # as in .env.example",
     "  PAGE_SIZE=8   # as in README.md",
     expect.stringMatching(/^ {2}JWT_SECRET= +# random/),

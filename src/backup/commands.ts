@@ -15,7 +15,7 @@ import { recordedPlatform } from "../installation/platform-record.ts"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
 import { isWithin } from "../lib/file-trees.ts"
-import { line, print } from "../lib/terminal.ts"
+import { line, print, safe } from "../lib/terminal.ts"
 import { checkedKey, formatKey, type RecoveryKey, readKey, readOption, sshTarget } from "./key.ts"
 import { Restic } from "./restic.ts"
 import { runWork } from "./scheduler.ts"
@@ -76,9 +76,9 @@ export async function setDestination(destination: string, options: BackupOptions
   }
   await writeSettings(agent, settings)
   line(
-    `The server takes a backup every ${formatAge(schedule.every)}, and keeps them for ${formatAge(schedule.keep)}. This is the recovery key:\n`,
+    `The server takes a backup every ${formatAge(schedule.every)}, and keeps them for ${formatAge(schedule.keep)}. This is the recovery key:`,
   )
-  line(formatKey(key))
+  process.stdout.write(`\n${formatKey(key)}\n`)
   line(
     "Keep it outside of this server, such as in a password manager. Nobody can open the backups without it,",
   )
@@ -156,7 +156,9 @@ async function perform(dir: string, work: BackupWork, failure: string): ReturnTy
 export const listBackups = (options: BackupOptions): Promise<void> =>
   withRestic(options, async (restic) => {
     const all = await restic.list()
-    print(options, all, () => line(all.length > 0 ? tableOf(all) : "The destination has no backups."))
+    print(options, all, () =>
+      process.stdout.write(safe(`${all.length > 0 ? tableOf(all) : "The destination has no backups."}\n`)),
+    )
   })
 
 export const runRestic = (args: readonly string[], options: BackupOptions): Promise<void> =>

@@ -1,10 +1,12 @@
 import { existsSync } from "node:fs"
 import { mkdir, open, rename, rm, writeFile } from "node:fs/promises"
 import { join, relative } from "node:path"
+import { setTimeout } from "node:timers/promises"
 import { serviceLogin } from "../core/model/services.ts"
 import { serverPath } from "../installation/folders.ts"
 import { givingWay } from "../preflight/databases/postgres-dump.ts"
 import { outputOf, startTool } from "../preflight/databases/tool.ts"
+import { probe } from "../services/probe.ts"
 import {
   createRecord,
   deletionMarkIn,
@@ -27,6 +29,8 @@ type Data = { readonly kind: "dump" | "files"; readonly storage: Storage } | { r
 
 /** Without `data`, it had none yet, or that could not be saved. */
 export type SavedService = { readonly record: ServiceRecord; readonly data: Data | undefined }
+
+const startTimeoutMs = 60_000
 
 const fileOf = ({ staged }: Transfer, { app, spec }: ServiceRecord, kind: Data["kind"]): string =>
   join(staged, "services", app, spec.region, `${spec.name}.${kind === "dump" ? "dump" : "tar"}`)
@@ -78,7 +82,11 @@ async function saveData(
   return { kind: "files", storage }
 }
 
-function dump(service: StoredService, file: string, signal: AbortSignal): Promise<void> {
+async function dump(service: StoredService, file: string, signal: AbortSignal): Promise<void> {
+  // After a reboot or a restore, a backup is due while the services are still starting.
+  const deadline = performance.now() + startTimeoutMs
+  while (performance.now() < deadline && (await probe(service, signal)) !== undefined)
+    await setTimeout(1_000, undefined, { signal })
   if (service.storage.definition.engine !== "postgresql")
     return writeGently(file, dumpService(service, signal), signal)
   const { port, password } = service.record

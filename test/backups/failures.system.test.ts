@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process"
 import { randomBytes } from "node:crypto"
-import { mkdirSync, readdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs"
+import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
@@ -37,6 +37,7 @@ describe.skipIf(!canTestBackups)("a backup", { timeout }, () => {
 
   it("keeps its destination when a new one is invalid", async () => {
     const key = await site.run("backup", "key")
+    expect(readFileSync(site.keyFile, "utf8")).toContain(key)
     expect(await refusal("backup", "set", "backups")).toContain("must be an absolute path")
     expect(await refusal("backup", "set", join(site.dir, "x"))).toContain("would be lost with it")
     expect(await refusal("backup", "set", inCluster("x"), "--every", "5")).toContain("--every must be")

@@ -70,7 +70,7 @@ export function backupSummary(
   if (!saved)
     return {
       state: isFailing ? "failing" : "missing",
-      sentence: [`no complete backup of ${app.app} has been taken yet`, ...missing].join("; "),
+      sentence: [`this server has not taken a complete backup of ${app.app} yet`, ...missing].join("; "),
     }
   if (saved.contents.length === 0 && servers.includes(backupServer))
     missing.push("production's data is not in it yet; on the server, run: immunity backup now")

@@ -18,6 +18,7 @@ export const documentedKeys = Map.groupBy(
 /** The names that examples give to the entries of a map. */
 const entryNames: Readonly<Record<string, string>> = {
   processes: "worker",
+  services: "db",
   tests: "smoke",
   hooks: "purge-cdn",
   "metrics.sources": "monitoring",

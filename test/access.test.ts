@@ -41,6 +41,7 @@ afterAll(async () => {
 
 /** A value for each place of a path and each required field of a body. */
 const samples: Given = {
+  name: "db",
   app: "papi",
   n: "1",
   id: "1",

@@ -22,8 +22,8 @@ export const dataMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/operations/services.ts", {
     "services: a release changes one that has data": [
-      "known?.hasData && !known.isPreview ? known : declared",
-      "declared",
+      "known?.hasData && !known.isPreview",
+      "false",
       { needs: ["postgresql:18"] },
     ],
   }),
@@ -132,12 +132,12 @@ export const dataMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/releases/return-rule.ts", {
     "data: open tabs reach the previous release after an unknown trial": [
-      '"open-tabs": ["secret", "hotfix", "irreversible", "doubted-data"]',
+      '"open-tabs": ["secret", "hotfix", "irreversible", "other-database", "doubted-data"]',
       '"open-tabs": ["secret", "hotfix", "irreversible"]',
       inDefaults('"migration":"unknown"'),
     ],
     "data: clients are diverted to the previous release after an unknown trial": [
-      '"after-rollout": ["secret", "hotfix", "irreversible", "unknown-data"]',
+      '"after-rollout": ["secret", "hotfix", "irreversible", "other-database", "unknown-data"]',
       '"after-rollout": ["secret", "hotfix", "irreversible"]',
       { scenario: "clients return after an unknown trial" },
     ],

@@ -44,7 +44,7 @@ const topLevel: Values = {
   migrations: [{ paths: ["db/**"] }, { paths: ["none"], window: "1s" }],
   lock: [{ preventiveAction: true }, { on: [] }, { scope: "region", preventiveAction: false }],
   drift: ["replace", "report"],
-  services: [{ images: [] }],
+  services: [{ images: [] }, {}, { db: "redis" }],
   surge: [{ budget: "1h", then: "ask" }, { budget: "90h" }],
   freeze: [[freeze], []],
   metrics: [
@@ -181,6 +181,7 @@ const effects: Record<string, (policy: Policy) => unknown> = {
   accept: ({ signals }) => signals?.accept,
   responses: ({ signals }) => signals?.accept,
   release: ({ releaseCommand }) => releaseCommand?.copy?.maxSize,
+  services: ({ run }) => run.services,
   run: ({ run, keepFor }) => [run.keep, keepFor],
   gateway: ({ regions }) => regions[1]?.platform,
 }

@@ -6,6 +6,7 @@ import { type Rollout, terminal } from "../../core/state/rollout.ts"
 import { blockOf } from "../../core/state/soundness.ts"
 import { webSize } from "../../core/status/crash-loops.ts"
 import { rolloutState } from "../../core/status/rollout-state.ts"
+import { isDown } from "../../core/status/services.ts"
 import type { PipelineRegionView } from "../contract/views.ts"
 import { summaryOf } from "./rollout-view.ts"
 
@@ -68,6 +69,8 @@ function stateOf(
   if (activeIn(app, region)?.strategy === "recreate" && ready === 0)
     return { tone: "busy", word: "being replaced" }
   if (ready === 0) return { tone: "bad", word: "down" }
+  if (app.services?.some((one) => one.region === region.name && isDown(app, one)))
+    return { tone: "bad", word: "service down" }
   const failure = trafficFailure(region, conditions)
   if (failure !== undefined) return { tone: "bad", word: failure }
   if (ready < webSize(app, region)) return { tone: "bad", word: "too few ready" }

@@ -5,11 +5,12 @@ import { changedKeys, changesBetween, commitOf } from "../../core/model/configur
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { commitsSince } from "../../core/releases/data-barrier.ts"
+import { usesOtherDatabase } from "../../core/releases/database-switch.ts"
 import type { Application, Region, Release } from "../../core/state/application.ts"
 import type { Event } from "../../core/state/events.ts"
 import type { Command } from "../../core/state/input.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
-import { activeIn, productionRegions, stableIn } from "../../core/state/places.ts"
+import { activeIn, productionRegions, servedIn, stableIn } from "../../core/state/places.ts"
 import { isSound } from "../../core/state/soundness.ts"
 import type { RollbackPlan } from "../contract/rollback-plan.ts"
 import { releaseCommandConsequences } from "./release-command.ts"
@@ -61,6 +62,12 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
         ? releaseCommandConsequences(app, migrating, migrating.releaseCommand?.stoppedBy !== undefined, at)
         : []),
       ...(replaced.some(({ policy }) => policy.releaseCommand) ? ["migrations are not undone"] : []),
+      ...regions
+        .filter((region) => usesOtherDatabase(target, servedIn(app, region), region.name))
+        .map(
+          ({ name }) =>
+            `CAREFUL: ${name} returns to another database, which lacks the writes since the switch`,
+        ),
       ...incompatibilities(app, regions, target),
       ...(replaced.some(({ irreversible, id }) => irreversible && id !== target?.id)
         ? ["CAREFUL: a change that is marked as irreversible stays in the data"]

@@ -36,6 +36,7 @@ function evolveService(
           ...known,
           ...outdated(known),
           definition: event.definition,
+          builtAt: event.builtAt,
           appliedAt: Math.max(at, known.appliedAt + 1),
           isRetired: false,
         }

@@ -2,10 +2,11 @@ import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { hooksPass } from "../hooks/hooks.ts"
 import { tooCostly } from "../instances/cost-budget.ts"
-import { scheduleFor } from "../instances/schedule.ts"
+import { allTraffic, scheduleFor } from "../instances/schedule.ts"
 import { sameValues } from "../model/configuration.ts"
 import type { AppName, CommitId, JobId, RolloutNumber } from "../model/ids.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
+import { switchesDatabase } from "../releases/database-switch.ts"
 import { gateIn, needsApproval } from "../releases/gate.ts"
 import { majorReasons } from "../releases/major.ts"
 import { migrationsBetween } from "../releases/migrations.ts"
@@ -139,6 +140,8 @@ export function queue(
   const scale = inheritedScale(previous, release.policy)
   const size = scale?.web?.size ?? policy.size
   const migrations = migrationsBetween(draft.state, running, release.id)
+  // An administrator confirms such a rollout before it starts.
+  const isSwitch = switchesDatabase(draft.state.releases[running ?? ""], release, region.name)
   const major = majorReasons(draft.state, running, release.id)
   draft.conclude(
     {
@@ -148,7 +151,9 @@ export function queue(
       release: release.id,
       attempt: nextAttempt(draft.state, region, release),
       strategy: policy.strategy,
-      schedule: scheduleFor({ ...policy, size }, region.stable !== undefined, major.length > 0),
+      schedule: isSwitch
+        ? [allTraffic]
+        : scheduleFor({ ...policy, size }, region.stable !== undefined, major.length > 0),
       gate: hasGate
         ? {
             openedAt: draft.at,

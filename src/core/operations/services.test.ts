@@ -1,8 +1,17 @@
 import { describe, expect, it } from "vitest"
 import { servicesPolicy } from "../../config/services.ts"
-import { active, oneRegion, release, served, setKey, unlockAll } from "../../testing/core-scenarios.ts"
+import {
+  active,
+  newest,
+  oneRegion,
+  release,
+  served,
+  setKey,
+  unlockAll,
+} from "../../testing/core-scenarios.ts"
 import { CoreWorld } from "../../testing/core-world.ts"
 import type { Policy, RegionPolicy } from "../model/policy.ts"
+import { obstacleToReturn } from "../releases/return-rule.ts"
 import { statusOf } from "../status/status.ts"
 
 type Declared = Parameters<typeof servicesPolicy>[0]
@@ -73,6 +82,18 @@ describe("a commit", () => {
     expect(serving(world)).toBe("b2")
   })
 
+  it("that may replace SQLite waits, and then never serves beside the previous release", () => {
+    const plain = declaring({})
+    const world = served({ ...plain, run: { ...plain.run, data: ["data"] } })
+    release(world, "b2", declaring(postgres))
+    expect(status(world).sentence).toContain("DATABASE_URL would lead to the service db")
+    apply(world)
+    const rollout = newest(world, "prod")
+    expect([serving(world), rollout.schedule.map(({ weight }) => weight)]).toEqual(["b2", [1]])
+    for (const path of ["open-tabs", "after-rollout"] as const)
+      expect(obstacleToReturn(world.state, path, rollout)?.kind).toBe("other-database")
+  })
+
   it("cannot turn a service into another kind", () => {
     const world = served(declaring(postgres))
     release(world, "b2", declaring({ db: "mysql" }))
@@ -132,6 +153,10 @@ describe("a rollback", () => {
     failing(world, "its disk is full")
     rollBack(world)
     expect([serving(world), specs(world)]).toEqual(["a1", untouched])
+    failing(world, undefined)
+    expect(status(world).action).not.toContain("services apply")
+    apply(world)
+    expect(specs(world)).toMatchObject([{ definition: { version: "18" } }])
   })
 
   it("past a removal starts the service with its data again", () => {

@@ -2,7 +2,7 @@ import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import { canonicalJson } from "../model/canonical-json.ts"
 import { type ServiceFacts, type ServiceSpec, sameDefinition } from "../model/services.ts"
 import type { Duration } from "../model/time.ts"
-import { placementProblem, serviceWait } from "../releases/service-changes.ts"
+import { isNewCommit, placementProblem, serviceWait } from "../releases/service-changes.ts"
 import type { Application } from "../state/application.ts"
 import type { Effect } from "../state/effects.ts"
 import type { Command, ServerFacts } from "../state/input.ts"
@@ -21,12 +21,14 @@ import {
 /** Adds the services that an approved rollout needs, and returns whether it may start. It changes none that has data. */
 export function prepareServices(draft: Draft, rollout: Rollout): boolean {
   const { region } = rollout
-  for (const declared of servicesOf(draft.state.releases[rollout.release], region)) {
+  const release = draft.state.releases[rollout.release]
+  for (const declared of servicesOf(release, region)) {
     if (placementProblem(draft.state, rollout, declared)) continue
     const { name } = declared
     const known = serviceIn(draft.state, region, name)
     const [server = "local"] = regionPolicy(rollout).servers
-    const { definition } = known?.hasData && !known.isPreview ? known : declared
+    const isKept = known?.hasData && !known.isPreview
+    const { definition, builtAt = 0 } = isKept ? known : { ...declared, builtAt: release?.builtAt }
     if (known && !known.isRetired && known.server === server && sameDefinition(known.definition, definition))
       continue
     const [isPreview, prefersImage] = [
@@ -34,7 +36,7 @@ export function prepareServices(draft: Draft, rollout: Rollout): boolean {
       rollout.policy.run.fromDockerfile === true,
     ]
     draft.conclude(
-      { type: "service-declared", region, name, server, definition, isPreview, prefersImage },
+      { type: "service-declared", region, name, server, definition, builtAt, isPreview, prefersImage },
       `rollout ${rollout.number} needs it`,
     )
   }
@@ -71,22 +73,22 @@ export function applyService(
       "wrong-phase",
       `a rollout or a release command is in progress, and could fail while ${name} restarts; wait for it to end`,
     )
-  const declared = declarationIn(
-    active?.phase.name === "queued" ? state.releases[active.release] : servedIn(state, region),
-    service,
-  )
-  if (declared && service.hasData && declared.definition.engine !== service.definition.engine)
+  const queued = active?.phase.name === "queued" ? active : undefined
+  const release = queued ? state.releases[queued.release] : servedIn(state, region)
+  const [declared, named] = [declarationIn(release, service), { region: regionName, name }]
+  if (!release || !declared) {
+    draft.add({ type: "service-retired", ...named }, reason)
+    return undefined
+  }
+  // After a rollback, the release declares a version that may no longer read the data.
+  const isSuperseded = release.builtAt < service.builtAt && !(queued && isNewCommit(state, queued))
+  const { definition, builtAt } = isSuperseded ? service : { ...declared, builtAt: release.builtAt }
+  if (service.hasData && definition.engine !== service.definition.engine)
     return refuse(
       "wrong-phase",
       `the declared kind of ${name} cannot read its data; give the new service another name`,
     )
-  const named = { region: regionName, name }
-  draft.add(
-    declared
-      ? { type: "service-applied", ...named, definition: declared.definition }
-      : { type: "service-retired", ...named },
-    reason,
-  )
+  draft.add({ type: "service-applied", ...named, definition, builtAt }, reason)
   return undefined
 }
 

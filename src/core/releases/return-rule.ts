@@ -4,17 +4,18 @@ import type { Compatibility } from "../model/migration-trial.ts"
 import type { Application, Closure } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { isIrreversible, lastingChange } from "./data-barrier.ts"
+import { usesOtherDatabase } from "./database-switch.ts"
 
 /** The ways in which Immunity gives requests to an older release by itself, and the obstacles that prevent each. */
 const obstaclesOf = {
   /** An experiment, a takeover or a rollback after the rollout has succeeded. */
-  "after-rollout": ["secret", "hotfix", "irreversible", "unknown-data"],
+  "after-rollout": ["secret", "hotfix", "irreversible", "other-database", "unknown-data"],
   /** An experiment during the rollout. A rotation has not succeeded yet, and its new value may be the fault. */
-  withdrawal: ["hotfix", "irreversible", "unknown-data"],
+  withdrawal: ["hotfix", "irreversible", "other-database", "unknown-data"],
   /** The release has failed its analysis in another region, beside the older one and after the same migration. */
-  "failed-elsewhere": ["secret", "hotfix", "irreversible", "doubted-data"],
+  "failed-elsewhere": ["secret", "hotfix", "irreversible", "other-database", "doubted-data"],
   /** These tabs have used the older release all through the rollout, and may break without it. */
-  "open-tabs": ["secret", "hotfix", "irreversible", "doubted-data"],
+  "open-tabs": ["secret", "hotfix", "irreversible", "other-database", "doubted-data"],
 } as const
 
 export type ReturnPath = keyof typeof obstaclesOf
@@ -64,6 +65,11 @@ const checks: Readonly<Record<ObstacleKind, Check>> = {
       Boolean(newer.migrations?.contract.length) ||
       rolloutsSince(app, older).some((rollout) => lastingChange(app, older.release, rollout, "unjudged"))
     return isLasting ? "its changes are irreversible" : undefined
+  },
+  "other-database"({ releases }, { release, region }, older) {
+    return usesOtherDatabase(releases[older.release], releases[release], region)
+      ? `${shortCommit(older.release)} uses another database`
+      : undefined
   },
   "unknown-data": (app, newer, older) => whyDataMayNotFit(app, older, [newer, ...rolloutsSince(app, older)]),
   /** The same, but only for the release commands that `release.copy` applies to. */

@@ -1,4 +1,4 @@
-import { commitOf, valuesIn } from "../model/configuration.ts"
+import { commitOf } from "../model/configuration.ts"
 import {
   addressVariables,
   describeService,
@@ -7,12 +7,14 @@ import {
   majorOf,
   type ServiceDefinition,
   type ServicePolicy,
+  serviceId,
   splitImage,
 } from "../model/services.ts"
 import type { Application, Release } from "../state/application.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { declarationIn, type RegionService, serviceIn, servicesOf } from "../state/services.ts"
 import { isHotfix } from "../state/soundness.ts"
+import { switchedVariable } from "./database-switch.ts"
 
 /** `advice` is absent while the wait will end without an operator. */
 export type ServiceWait = { readonly because: string; readonly advice?: string | undefined }
@@ -56,7 +58,7 @@ function waitFor(app: Application, rollout: Rollout, declared: ServicePolicy): S
 }
 
 /** A commit that has served in the region asks for no change when it returns, or gets another configuration. */
-const isNewCommit = ({ rollouts }: Application, { region, release, purpose }: Rollout): boolean =>
+export const isNewCommit = ({ rollouts }: Application, { region, release, purpose }: Rollout): boolean =>
   purpose === "deploy" &&
   !Object.values(rollouts).some(
     (one) =>
@@ -71,6 +73,7 @@ function storageChange(
   const { definition: present, name, hasData, isPreview, report } = service
   if (!hasData || isPreview) return undefined
   const command = commandsFor(app, service)
+  const file = `${serviceId(app.app, service)}.dump`
   const version = report?.version ?? present.version
   const because = `it changes the service ${name} from ${describeService({ ...present, version })} to ${describeService(next)}`
   if (present.engine !== next.engine)
@@ -88,7 +91,7 @@ function storageChange(
   )
     return {
       because,
-      advice: `Another major version cannot use its storage. To move the data, an administrator stops all writes (maintenance mode, and no workers), and runs on its server: ${command("export", "FILE")}; ${command("apply")}; ${command("import", "FILE")}. The present storage is kept. ${orRevert}`,
+      advice: `Another major version cannot use its storage. To move the data, an administrator stops all writes (maintenance mode, and no workers), and runs on its server: ${command("export", file)} && ${command("apply")} && ${command("import", file)}. The present storage is kept. ${orRevert}`,
     }
   const advice = `An administrator checks that the service can use its data afterwards, takes a backup, and restarts it with: ${command("apply")}. ${orRevert}`
   if (lineOf(present) !== lineOf(next)) return { because, advice }
@@ -131,22 +134,14 @@ function takeover(
   service: RegionService,
   declared: ServicePolicy,
 ): ServiceWait | undefined {
-  const [serving, release] = servingBefore(app, rollout)
-  if (!serving || !release || service.isPreview || service.appliedAt > serving.queuedAt) return undefined
-  const own = declarationIn(release, service)?.variables ?? {}
-  const given = [
-    release.policy.run.env,
-    valuesIn(release.configuration, service.region),
-    ...servicesOf(release, service.region).map(({ variables }) => variables),
-  ]
-  const variable = addressVariables(declared).find(
-    (name) => !Object.hasOwn(own, name) && given.some((values) => Object.hasOwn(values, name)),
-  )
+  const serving = servingBefore(app, rollout)
+  if (!serving || service.isPreview || service.appliedAt >= rollout.queuedAt) return undefined
+  const variable = switchedVariable(serving, declared, service.region)
   if (variable === undefined) return undefined
   const command = commandsFor(app, service)
   return {
     because: `${variable} would lead to the service ${service.name}, which lacks the data that the application uses now`,
-    advice: `To move the data, an administrator stops all writes (maintenance mode, and no workers), and loads a dump on its server: ${command("import", "FILE")}. To switch to the service, with or without the data: ${command("apply")}. Otherwise, undo the change.`,
+    advice: `To move the data, an administrator stops all writes (maintenance mode, and no workers), and loads a dump on its server: ${command("import", "FILE")}. To switch all traffic to the service at once, with or without the data: ${command("apply")}. Otherwise, undo the change.`,
   }
 }
 
@@ -159,20 +154,15 @@ function removal(app: Application, rollout: Rollout, service: RegionService): Se
   )
     return undefined
   const isDeclared = rollout.policy.run.services?.some(({ name }) => name === service.name)
-  if (isDeclared || !declarationIn(servingBefore(app, rollout)[1], service)) return undefined
+  if (isDeclared || !declarationIn(servingBefore(app, rollout), service)) return undefined
   return {
     because: `it removes the service ${service.name}`,
     advice: `An administrator can confirm that with: ${commandsFor(app, service)("apply")}. The service then stops when no kept release uses it, and its data stays on the server. ${orRevert}`,
   }
 }
 
-function servingBefore(
-  app: Application,
-  { region }: Rollout,
-): readonly [Rollout | undefined, Release | undefined] {
-  const serving = app.rollouts[app.regions.find(({ name }) => name === region)?.stable ?? 0]
-  return [serving, app.releases[serving?.release ?? ""]]
-}
+const servingBefore = ({ releases, rollouts }: Application, { from = 0 }: Rollout): Release | undefined =>
+  releases[rollouts[from]?.release ?? ""]
 
 const orRevert = "Otherwise, push a commit that undoes the change."
 

@@ -13,6 +13,8 @@ import { poolsIn, releasesIn } from "./places.ts"
 
 /** A service belongs to its region, not to a release. It is remembered as long as its storage may exist. */
 export type RegionService = Omit<ServiceSpec, "state"> & {
+  /** When the release was built from which its definition is. */
+  readonly builtAt: Instant
   /** It stops as soon as no pool uses it. */
   readonly isRetired: boolean
   readonly report?: (ServiceReport & { readonly at: Instant }) | undefined
@@ -24,8 +26,15 @@ type Named = Pick<ServiceSpec, "region" | "name">
 
 export type ServiceEvent =
   /** It also takes back a retirement, and corrects a service that has never been ready. */
-  | ({ readonly type: "service-declared" } & Omit<ServiceSpec, "state" | "appliedAt" | "hasData">)
-  | ({ readonly type: "service-applied"; readonly definition: ServiceDefinition } & Named)
+  | ({ readonly type: "service-declared"; readonly builtAt: Instant } & Omit<
+      ServiceSpec,
+      "state" | "appliedAt" | "hasData"
+    >)
+  | ({
+      readonly type: "service-applied"
+      readonly definition: ServiceDefinition
+      readonly builtAt: Instant
+    } & Named)
   | ({ readonly type: "service-retired" } & Named)
   | ({ readonly type: "service-reported"; readonly report: ServiceReport } & Named)
 

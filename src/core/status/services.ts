@@ -4,7 +4,6 @@ import { describeService, sameDefinition, serviceId } from "../model/services.ts
 import { commandsFor, type ServiceWait, serviceWait } from "../releases/service-changes.ts"
 import { pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application, Release } from "../state/application.ts"
-import { newestRelease } from "../state/newest-release.ts"
 import { productionRegions, servedIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { declarationIn, isInUse, type RegionService } from "../state/services.ts"
@@ -17,16 +16,20 @@ export const otherServicesDown = ({ app }: Situation): readonly Description[] =>
 function servicesDown(app: Application, isProduction: boolean): readonly Description[] {
   return (app.services ?? []).flatMap((service) => {
     const { name, region, report } = service
-    if (report?.state === "ready" || !declarationIn(servingWith(app, service), service)) return []
+    if (!isDown(app, service)) return []
     if (productionRegions(app).some((one) => one.name === region) !== isProduction) return []
     const state =
       report?.state === "failed" ? `is down: ${clause(report.problem ?? "it has failed")}` : "is restarting"
     return withReminder({
       sentence: `The service ${name} in ${region} ${state}.`,
-      action: `The agent keeps trying to start it. Check its log: immunity logs ${serviceId(app.app, service)}`,
+      action: `Check its log: immunity logs ${serviceId(app.app, service)}. The agent starts it whenever it has exited; if it hangs, restart it with: ${commandsFor(app, service)("apply")}`,
     })
   })
 }
+
+/** Whether the serving release lacks a service that it uses. */
+export const isDown = (app: Application, service: RegionService): boolean =>
+  service.report?.state !== "ready" && declarationIn(servingWith(app, service), service) !== undefined
 
 /** It is shown once no approval or check is pending. */
 export const shownServiceWait = (app: Application, rollout: Rollout): ServiceWait | undefined =>
@@ -43,20 +46,21 @@ export function serviceWaitSentence(app: Application, rollout: Rollout): string 
 export const heldByService = ({ app }: Situation): readonly Description[] =>
   activeRollouts(app).flatMap((rollout) => {
     const [sentence, action] = [serviceWaitSentence(app, rollout), shownServiceWait(app, rollout)?.advice]
-    return sentence && action ? { sentence, action, rollout: rollout.number } : []
+    return sentence && action ? withReminder({ sentence, action, rollout: rollout.number }) : []
   })
 
 /** A change that no release waits for must not be forgotten. */
 export const unappliedChanges = (app: Application): readonly string[] =>
   (app.services ?? []).flatMap((service) => {
     const { name, region, definition, report } = service
-    const declared = declarationIn(servingWith(app, service), service)
-    if (!declared || app.regions.some((one) => one.name === region && one.active !== undefined)) return []
+    const serving = servingWith(app, service)
+    const declared = declarationIn(serving, service)
+    if (!serving || !declared || app.regions.some((one) => one.name === region && one.active !== undefined))
+      return []
     if (report?.state === "ready" && report.problem)
       return `The service ${name} in ${region} does not run as declared: ${report.problem}`
     // After a rollback, the serving release declares what the service has left behind.
-    const newest = declarationIn(newestRelease(app), service) ?? declared
-    return [declared, newest].some((one) => sameDefinition(one.definition, definition))
+    return serving.builtAt < service.builtAt || sameDefinition(declared.definition, definition)
       ? []
       : `The declaration of the service ${name} has changed, but a release never restarts a service. To restart it in ${region}: ${commandsFor(app, service)("apply")}`
   })

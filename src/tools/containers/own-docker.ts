@@ -72,6 +72,7 @@ export class OwnDocker implements StartedEngine {
     const { stdout } = spawnSync(file, [...global, "ps", "--all", "--quiet"], { encoding: "utf8" })
     const all = (stdout ?? "").split("\n").filter((id) => id !== "")
     if (all.length > 0) spawnSync(file, [...global, "rm", "--force", ...all], { stdio: "ignore" })
+    spawnSync(file, [...global, "network", "prune", "--force"], { stdio: "ignore" })
     this.#service?.kill("SIGTERM")
     // On a clean exit, dockerd stops its containerd too.
     for (let tries = 0; tries < 100 && processesOf(this.#dir).length > 0; tries++) blockFor(100)

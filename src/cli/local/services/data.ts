@@ -2,10 +2,14 @@ import { createReadStream, createWriteStream, existsSync, statfsSync, statSync }
 import { link, rm } from "node:fs/promises"
 import { join, relative, resolve } from "node:path"
 import { pipeline } from "node:stream/promises"
+import { setTimeout } from "node:timers/promises"
+import { socketPath } from "../../../agent/server.ts"
 import { describeService } from "../../../core/model/services.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
-import { homeOf, type LocalService, readRecord, serviceHomes } from "../../../services/records.ts"
+import { isListening } from "../../../lib/is-listening.ts"
+import { homeOf, incomingIn, type LocalService, readRecord, serviceHomes } from "../../../services/records.ts"
+import { stopGraceMs } from "../../../services/runtime.ts"
 import { serviceServer } from "../../../services/service-server.ts"
 import {
   deleteFolder,
@@ -75,9 +79,29 @@ export async function importData(
   await attempt(`nothing was imported, and ${name} is unchanged`, (signal) =>
     importDump(service, { dump: file === undefined ? undefined : contentOf(file), origin }, signal),
   )
+  if (await isAdopted(service))
+    return void process.stdout.write(
+      `${name} is restarting with the new storage. Check that it is ready: immunity status ${app}\n`,
+    )
   process.stdout.write(
-    `The new storage is complete, and the agent switches ${name} to it. Check that it is ready: immunity status ${app}\n`,
+    `The new storage is complete. ${name} switches to it when its agent next runs it; earlier writes stay in the old storage.\n`,
   )
+  process.exitCode = exit.running
+}
+
+/** Until then, writes still reach the old storage, so the command must not report success. */
+async function isAdopted({ agentDir, home, record }: LocalService): Promise<boolean> {
+  const deadline = performance.now() + 2 * stopGraceMs
+  while (existsSync(incomingIn(home))) {
+    if (
+      record.spec.state !== "running" ||
+      performance.now() > deadline ||
+      !(await isListening(socketPath(agentDir)))
+    )
+      return false
+    await setTimeout(200)
+  }
+  return true
 }
 
 /** An import needs a copy of the dump, the data and its indexes. A full disk would stop the databases that are in use. */

@@ -1,10 +1,13 @@
 import { execFileSync } from "node:child_process"
 import { existsSync, writeFileSync } from "node:fs"
-import { dirname, join } from "node:path"
+import { dirname, join, resolve } from "node:path"
 import { afterAll, describe, expect, it, onTestFinished } from "vitest"
+import { parse } from "yaml"
 import { artifactFolder } from "../src/agent/artifacts.ts"
 import { readPolicy } from "../src/config/read-policy.ts"
+import { servicesPolicy } from "../src/config/services.ts"
 import type { Digest } from "../src/core/model/ids.ts"
+import type { ServicePolicy } from "../src/core/model/services.ts"
 import { startRelease } from "../src/preflight/exploration/start-release.ts"
 import { throwawayFolder } from "../src/preflight/throwaway/folder.ts"
 import { lendArtifact } from "../src/preflight/throwaway/lend-artifact.ts"
@@ -16,11 +19,13 @@ import { homeOf, readRecord } from "../src/services/records.ts"
 import { serviceServer } from "../src/services/service-server.ts"
 import { openServices } from "../src/services/services.ts"
 import { testFolder } from "../src/testing/folders.ts"
-import { declaredIn, serviceSpec } from "../src/testing/service-specs.ts"
+import { serviceSpec } from "../src/testing/service-specs.ts"
 import { sitesForTests } from "./restores/site.ts"
 import { DataServer } from "./support/data-server.ts"
 import { realEngine } from "./support/engine.ts"
 import { postgresBin } from "./support/postgres.ts"
+
+process.env.PATH += `:${resolve("node_modules/.cache/mongodb-5/bin")}`
 
 const canRun = !("missing" in findNamespaces()) && postgresBin && pathOf("redis") && pathOf("mysql")
 const never = new AbortController().signal
@@ -58,6 +63,10 @@ if (engine) {
 require("http").createServer(({ url }, response) => response.end(process.argv[2] + (url === "/" + process.env.KEY))).listen(process.argv[3])`,
   })
 }
+
+/** Reads the value of `services`, in which `<url>` stands for a placeholder. */
+const declaredIn = (yaml: string): readonly ServicePolicy[] =>
+  servicesPolicy(parse(yaml.replaceAll(/<(\w+)>/g, (_, name) => `\${${name}}`))).services ?? []
 
 const search = (word: string, port: number): string =>
   `${word}: { image: localhost/search:1, port: ${port}, volumes: [/index], env: { KEY: "<password>" }, args: [${word}, "<port>"], variables: { ${word}: "<url>/<password>" } }`
@@ -109,6 +118,12 @@ ${search("one", 80)}`
       "get(process.env.one)",
     ])
     expect(page).toEqual(["app", "app", "0", "5000000", "onetrue"])
+  })
+
+  it.skipIf(!pathOf("mongodb"))("gets MongoDB with a login, as a replica set", async () => {
+    const code = "db.notes.insertOne({}); db.isMaster().setName"
+    const call = `sh("$(command -v mongosh || echo mongo) --quiet $DATABASE_URL --eval '${code}'")`
+    expect(await pageOf("db: mongodb", [call])).toEqual(["app"])
   })
 
   it("reaches them by name as a container, also if they have the same port, or its own", async () => {

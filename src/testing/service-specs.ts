@@ -1,9 +1,6 @@
-import { parse } from "yaml"
-import { servicesPolicy } from "../config/services.ts"
 import {
   type ServiceDefinition,
   type ServiceEngine,
-  type ServicePolicy,
   type ServiceSpec,
   serviceEngines,
 } from "../core/model/services.ts"
@@ -21,7 +18,3 @@ export const serviceSpec = (definition: ServiceDefinition, more: Partial<Service
   ...{ hasData: false, isPreview: false, prefersImage: false },
   ...more,
 })
-
-/** Reads the value of `services`, in which `<url>` stands for a placeholder. */
-export const declaredIn = (yaml: string): readonly ServicePolicy[] =>
-  servicesPolicy(parse(yaml.replaceAll(/<(\w+)>/g, (_, name) => `\${${name}}`))).services ?? []

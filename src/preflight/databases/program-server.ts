@@ -28,7 +28,9 @@ export const fromHeader = <Value>(header: unknown): Value =>
  * incomplete output cannot pass for a success. Unlike an engine's exec, it is killed when its caller disconnects.
  */
 export function servePrograms(socket: string): void {
-  const server = createServer({ requestTimeout: 0, maxHeaderSize }, (request, response) => {
+  // A statement may keep both sides waiting for hours.
+  const options = { requestTimeout: 0, keepAliveTimeout: 0, maxHeaderSize }
+  const server = createServer(options, (request, response) => {
     const { argv, env, isUrgent } = fromHeader<ProgramRequest>(request.headers.program)
     const child = spawn(argv[0] ?? "", argv.slice(1), { cwd: "/", env: { PATH: process.env.PATH, ...env } })
     if (!isUrgent && child.pid !== undefined) setPriority(child.pid, 19)

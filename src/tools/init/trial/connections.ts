@@ -1,6 +1,7 @@
 import { posix } from "node:path"
 import type { Connection } from "../../../preflight/throwaway/routes.ts"
 import type { ServiceRequest } from "../../../preflight/throwaway/service-script.ts"
+import { buildHost } from "../../../preflight/throwaway/stand-ins.ts"
 import { type ServiceName, services } from "../../../services/engines.ts"
 import type { Guess, ServiceUse } from "../guess.ts"
 import type { Project } from "../project.ts"
@@ -76,7 +77,7 @@ const refusedLogin: Readonly<Record<ServiceName, RegExp>> = {
 /** Adapts a declared service that the application could not use, or else leaves that server to the user. */
 export function withUsableService(
   found: Guess,
-  { connections, log, pagesLog = "" }: RunReport,
+  { outcome, connections, log, pagesLog = "" }: RunReport,
 ): Correction | undefined {
   for (const use of declaredUses(found)) {
     const { title } = services[use.name]
@@ -86,7 +87,9 @@ export function withUsableService(
         found: withService(found, { ...use, expectsTls: true }),
         because: `it expects TLS from ${title}, so the file turns that off`,
       }
+    const isOfBuild = use.variables.some(({ name }) => found.buildConfig?.includes(name))
     const externalBecause = [
+      isOfBuild && outcome.kind === "build-failed" && log.includes(buildHost) && "the build connects to it",
       insistsOnTls && "the application insists on TLS",
       connections.some(({ service, isDeclared }) => service === use.name && !isDeclared) &&
         "no variable changes the port that the application uses",

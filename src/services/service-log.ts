@@ -37,7 +37,7 @@ export class ServiceLog {
       .replaceAll(service.record.password, "***")
       .trim()
       .split("\n")
-      .slice(-8)
+      .slice(-30)
     return (
       (lines.findLast((line) => /\b(error|fatal|panic)\b/i.test(line)) ?? lines.at(-1))?.slice(0, 300) ||
       "no output"

@@ -163,7 +163,7 @@ function printResult({ apps, manifest, gaps }: Rebuilt, root: string): void {
   if (manifest.hasSharedStore)
     line("The store is now in SQLite, so start the server without --db and IMMUNITY_DB.")
   line(
-    `Next, start the server with its former flags: ${["immunity serve --dir", root, ...manifest.computeFlags].join(" ")}`,
+    `Next, start the server, for example with: ${["immunity serve --dir", root, ...manifest.computeFlags].join(" ")}`,
   )
   for (const { app } of apps.filter(({ source, removed }) => source.preview && !removed))
     line(`A backup holds no previews, so then run: immunity app remove ${app} --reason restored`)

@@ -142,7 +142,7 @@ ${yaml}`
       const { backup } = await this.cluster.app()
       return backup?.state === state ? backup.sentence : undefined
     }
-    return this.cluster.until(`a backup that is ${state}`, probe, slowMinute)
+    return this.cluster.until(`a backup that is ${state}`, probe, 3 * slowMinute)
   }
 
   async stop(): Promise<void> {

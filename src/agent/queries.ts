@@ -1,4 +1,6 @@
 import { statfsSync } from "node:fs"
+import { readdir } from "node:fs/promises"
+import { join } from "node:path"
 import type { AppName } from "../core/model/ids.ts"
 import { Batcher } from "../lib/batcher.ts"
 import { errorText } from "../lib/error-text.ts"
@@ -83,12 +85,13 @@ async function observe(
   signal: AbortSignal,
 ): Promise<Observed> {
   const { compute, groups, secrets } = context
-  const [running, managed, capacity, routing] = await Promise.all([
+  const [running, managed, capacity, routing, appsWithData] = await Promise.all([
     monitor.list(signal),
     groups?.observe(signal),
     // Capacity is optional: without a response, the report leaves it out.
     compute.capacity?.(signal).catch(() => ({})),
     observeRouter(context.router, signal),
+    readdir(join(context.dir, "data")).catch(() => []),
   ])
   const instances = [...(await monitor.describe(running)), ...(managed?.instances ?? [])]
   const disk = statfsSync(context.dir)
@@ -98,6 +101,7 @@ async function observe(
     instances: await Promise.all(instances.map((instance) => secrets.masked(instance))),
     ...(managed && { groups: managed.groups, runsTests: compute.runsTests }),
     ...(context.services && { services: context.services.list() }),
+    ...(appsWithData.length > 0 && { appsWithData }),
     jobs: allJobs(context),
     ...routing,
     ...(context.backups?.report && { backups: context.backups.report }),

@@ -27,22 +27,29 @@ const savedRollouts = 2
 const fileOf = ({ staged }: Transfer, { app, digest }: SavedArtifact): string =>
   join(staged, "artifacts", app, `${digest.slice("sha256:".length)}.tar`)
 
+/** `isRequired`: it serves on this server, so a backup without it is incomplete. */
+export type WantedArtifact = SavedArtifact & { readonly isRequired: boolean }
+
+export const labelOf = (release: string): string => `release ${shortCommit(release)}`
+
+export const artifactsToSave = (app: Application): readonly WantedArtifact[] =>
+  pinnedArtifacts(app, savedRollouts).map((digest) => {
+    const release = Object.values(app.releases).find((one) => one.digest === digest)
+    return { app: app.app, label: labelOf(release?.id ?? ""), digest, isRequired: servesHere(app, digest) }
+  })
+
 export async function saveArtifacts(
   transfer: Transfer,
-  apps: readonly Application[],
+  wanted: readonly WantedArtifact[],
 ): Promise<readonly SavedArtifact[]> {
   const artifacts = artifactsOf(transfer, false)
   const saved: SavedArtifact[] = []
-  for (const app of apps)
-    for (const digest of pinnedArtifacts(app, savedRollouts)) {
-      const release = Object.values(app.releases).find((one) => one.digest === digest)
-      const artifact = { app: app.app, label: `release ${shortCommit(release?.id ?? "")}`, digest }
-      await tryPart(transfer, app.app, artifact.label, async (signal) => {
-        if (!servesHere(app, digest) && !(await artifacts.has(digest))) return
-        await writeGently(fileOf(transfer, artifact), await artifacts.pack(digest), signal)
-        saved.push(artifact)
-      })
-    }
+  for (const { isRequired, ...artifact } of wanted)
+    await tryPart(transfer, artifact.app, artifact.label, async (signal) => {
+      if (!isRequired && !(await artifacts.has(artifact.digest))) return
+      await writeGently(fileOf(transfer, artifact), await artifacts.pack(artifact.digest), signal)
+      saved.push(artifact)
+    })
   return saved
 }
 

@@ -4,6 +4,7 @@ import { existsSync, statSync } from "node:fs"
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { dirname, join, relative, resolve } from "node:path"
+import { readIdentity } from "../agent/trust/identity.ts"
 import type { BackupGap, BackupWork, StoredBackup } from "../core/model/backups.ts"
 import { durationOf, durationPattern } from "../core/model/durations.ts"
 import type { Duration } from "../core/model/time.ts"
@@ -38,7 +39,7 @@ const day = 86_400_000
 
 /** Saves the setting only after the destination has accepted a write. What is not given stays as it was. */
 export async function setDestination(destination: string, options: BackupOptions): Promise<void> {
-  const { root, agent, hasSharedStore } = await serverIn(options.dir)
+  const { root, agent, hasSharedStore, joinedAs } = await serverIn(options.dir)
   if (await recordedPlatform(agent))
     throw new Stop(
       exit.refused,
@@ -62,7 +63,10 @@ export async function setDestination(destination: string, options: BackupOptions
     ...{ ...same?.key, ...process.env, RESTIC_REPOSITORY: destination },
     ...(options.sshKey && { SSH_KEY_BASE64: readOption("--ssh-key", options.sshKey).toString("base64") }),
   })
-  if (destination.startsWith("/") && isWithin(resolve(destination), [root, dirname(agent)]))
+  if (
+    destination.startsWith("/") &&
+    isWithin(resolve(destination), joinedAs ? [root] : [root, dirname(agent)])
+  )
     throw new Stop(
       exit.usage,
       `${destination} is in the server's data folder, and would be lost with it; choose another disk`,
@@ -70,7 +74,14 @@ export async function setDestination(destination: string, options: BackupOptions
   makeFolder(agent, agentFolderMode())
   const isNew = await prepareDestination(new Restic(key, backupFolder(agent)), destination)
   const settings: BackupSettings = {
-    ...{ ...schedule, key, db, root: relative(agent, root), isOnSameDisk: isOnSameDisk(key, agent) },
+    ...{
+      ...schedule,
+      key,
+      db,
+      joinedAs,
+      root: relative(agent, root),
+      isOnSameDisk: isOnSameDisk(key, agent),
+    },
     server: before?.server ?? newServerName(),
     since: same && !isNew ? same.since : Date.now(),
   }
@@ -194,12 +205,12 @@ export const tableOf = (all: readonly StoredBackup[]): string =>
 export const describeGaps = (gaps: readonly BackupGap[]): string =>
   gaps.map(({ app, problem }) => `  ${app ? `${app}: ` : ""}${problem}`).join("\n")
 
-function serverIn(dir: string): Promise<Locations> {
-  if (existsSync(join(dir, "identity.json")))
-    throw new Stop(
-      exit.refused,
-      "a joined server takes no backups; save its data folders and the output of immunity services export yourself",
-    )
+async function serverIn(
+  dir: string,
+): Promise<Pick<Locations, "root" | "agent" | "hasSharedStore"> & Pick<BackupSettings, "joinedAs">> {
+  const identity = await readIdentity(dir)
+  if (identity)
+    return { root: resolve(dir), agent: resolve(dir), hasSharedStore: false, joinedAs: identity.server }
   if (!existsSync(join(dir, "git")))
     throw new Stop(
       exit.usage,

@@ -46,7 +46,7 @@ export async function rebuild(
   const transfer: Transfer = { agentDir: join(root, "agent"), engine, staged, gaps: [], signal }
   makeFolder(transfer.agentDir, agentFolderMode())
   makeFolder(join(transfer.agentDir, "artifacts"), 0o700)
-  const apps = await restoreState(transfer)
+  const apps = manifest.joinedAs ? [] : await restoreState(transfer)
   await restoreFolders(transfer, manifest.folders, files)
   if (!isTest) await chmod(join(transfer.agentDir, "data"), 0o711)
   await restoreArtifacts(transfer, manifest.artifacts, isTest)

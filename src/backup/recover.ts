@@ -73,7 +73,7 @@ export async function recover(options: RecoverOptions): Promise<void> {
     setAside(folders.servers)
     for (const suffix of ["-wal", "-shm", ""]) setAside(folders.store + suffix)
     execFileSync("sync", ["-f", work])
-    renameSync(rebuilt.root, pending)
+    renameSync(rebuilt.manifest.joinedAs ? join(rebuilt.root, "agent") : rebuilt.root, pending)
   }
   merge(pending, folders.root, setAside)
   execFileSync("sync", ["-f", folders.root])
@@ -86,7 +86,7 @@ export async function recover(options: RecoverOptions): Promise<void> {
 async function requireEmpty({ root, store: path }: Folders): Promise<void> {
   const store = existsSync(path) ? await openStore({ path, clock: systemClock, readOnly: true }) : undefined
   const [app] = (await store?.journal.streams().finally(() => store.close())) ?? []
-  const [file] = globSync(["agent/{data,services}/*/*", "identity.json", "locations.json"], { cwd: root })
+  const [file] = globSync(["{agent/,}{data,services}/*/*", "identity.json", "locations.json"], { cwd: root })
   if (app ?? file)
     throw new Stop(
       exit.refused,
@@ -119,7 +119,7 @@ async function prepare(key: RecoveryKey, work: string, options: RecoverOptions):
       exit.broken,
       `these parts could not be restored:\n${describeGaps(rebuilt.gaps)}\nThe server is still empty. Remove the cause and run this again, or restore the rest with --partial.`,
     )
-  const { every, verifyEvery, keep } = rebuilt.manifest
+  const { every, verifyEvery, keep, joinedAs } = rebuilt.manifest
   // The original server may still be running, and its backups may be the only good ones.
   const own = {
     server: newServerName(),
@@ -127,7 +127,7 @@ async function prepare(key: RecoveryKey, work: string, options: RecoverOptions):
     root: "..",
     isOnSameDisk: isOnSameDisk(key, work),
   }
-  await writeSettings(join(rebuilt.root, "agent"), { key, every, verifyEvery, keep, ...own })
+  await writeSettings(join(rebuilt.root, "agent"), { key, every, verifyEvery, keep, joinedAs, ...own })
   return rebuilt
 }
 
@@ -150,12 +150,13 @@ const move = (from: string, to: string): void => void execFileSync("mv", [from, 
 
 function printResult({ apps, manifest, gaps }: Rebuilt, root: string): void {
   const missing = [...manifest.gaps, ...gaps]
-  line(
-    `Restored ${apps
-      .filter(isBackedUp)
-      .map(({ app }) => app)
-      .join(", ")} as of ${new Date(manifest.at).toISOString()}.`,
-  )
+  const restored = manifest.joinedAs
+    ? `the server ${manifest.joinedAs}`
+    : apps
+        .filter(isBackedUp)
+        .map(({ app }) => app)
+        .join(", ")
+  line(`Restored ${restored} as of ${new Date(manifest.at).toISOString()}.`)
   if (missing.length > 0) {
     line(`These parts are missing:\n${describeGaps(missing)}`, "bad")
     process.exitCode = exit.broken
@@ -163,7 +164,9 @@ function printResult({ apps, manifest, gaps }: Rebuilt, root: string): void {
   if (manifest.hasSharedStore)
     line("The store is now in SQLite, so start the server without --db and IMMUNITY_DB.")
   line(
-    `Next, start the server, for example with: ${["immunity serve --dir", root, ...manifest.computeFlags].join(" ")}`,
+    manifest.joinedAs
+      ? `Next, run immunity servers invite ${manifest.joinedAs} on the control plane, and its join command here with: ${["--dir", root, ...manifest.computeFlags].join(" ")}`
+      : `Next, start the server with its former flags: ${["immunity serve --dir", root, ...manifest.computeFlags].join(" ")}`,
   )
   for (const { app } of apps.filter(({ source, removed }) => source.preview && !removed))
     line(`A backup holds no previews, so then run: immunity app remove ${app} --reason restored`)

@@ -64,7 +64,7 @@ async function saveData(
   const stored = await storedService(service)
   if (!stored && existsSync(deletionMarkIn(home))) return { kind: "deleted" }
   if (!stored?.storage.hasData && !record.spec.hasData) return undefined
-  if (!stored) throw new Error(`its storage is missing; for the fix, run: immunity services ${record.app}`)
+  if (!stored) throw new Error(`its storage is missing; for the fix, run: immunity status ${record.app}`)
   const { storage, folder } = stored
   const isRunning = async (): Promise<boolean> =>
     storage.definition.engine !== undefined && runtimeOf(stored).isRunning()

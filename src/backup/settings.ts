@@ -15,6 +15,8 @@ export type BackupSettings = BackupSchedule & {
   readonly keep: Duration
   /** The control plane's data folder, relative to the agent's. */
   readonly root: string
+  /** The name of a joined server, whose backups lack the control plane's state. */
+  readonly joinedAs?: string | undefined
   /** The URL of a store in PostgreSQL. */
   readonly db?: string | undefined
   readonly isOnSameDisk: boolean

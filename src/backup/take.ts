@@ -1,25 +1,22 @@
 import { mkdir, realpath, writeFile } from "node:fs/promises"
-import { join, resolve } from "node:path"
+import { join } from "node:path"
 import { type BackupGap, gapsOf } from "../core/model/backups.ts"
 import type { AppName } from "../core/model/ids.ts"
 import type { Instant } from "../core/model/time.ts"
-import type { Application } from "../core/state/application.ts"
-import { productionRegions } from "../core/state/places.ts"
 import { computeFlags } from "../installation/compute-choice.ts"
-import { locationsIn } from "../installation/locations.ts"
 import { discard, isWithin } from "../lib/file-trees.ts"
 import { withinFreeSpace } from "../preflight/databases/disk.ts"
 import type { ServiceServer } from "../services/records.ts"
 import { type SavedArtifact, saveArtifacts } from "./artifacts.ts"
 import { replacedFiles, type SavedFolder, saveFolders } from "./data-folders.ts"
+import { controlPlaneInventory, type Inventory, joinedInventory } from "./inventory.ts"
 import type { Transfer } from "./parts.ts"
 import type { Restic } from "./restic.ts"
 import { type SavedService, saveServices } from "./services.ts"
 import { type BackupSettings, backupFolder, readCompute } from "./settings.ts"
-import { isBackedUp, saveState } from "./state.ts"
 
 /** Describes a backup from inside. Every later version must be able to read it. */
-export type Manifest = Pick<BackupSettings, "every" | "verifyEvery" | "keep"> & {
+export type Manifest = Pick<BackupSettings, "every" | "verifyEvery" | "keep" | "joinedAs"> & {
   readonly format: 1
   readonly at: Instant
   readonly computeFlags: readonly string[]
@@ -58,12 +55,14 @@ export async function takeBackup(
   await mkdir(staged, { recursive: true, mode: 0o700 })
   const gaps: BackupGap[] = []
   const transfer: Transfer = { agentDir, engine, staged, gaps, signal }
-  const locations = await locationsIn(resolve(agentDir, settings.root))
-  const apps = (await saveState(transfer, locations, settings.db)).filter(({ source }) => !source.preview)
+  const { joinedAs } = settings
+  const { apps, artifacts, hasSharedStore } = await (joinedAs
+    ? joinedInventory(agentDir)
+    : controlPlaneInventory(transfer, settings))
   if (apps.length === 0) return undefined
   const { every, verifyEvery, keep, server } = settings
   const manifest: Manifest = {
-    ...{ format: 1, at, every, verifyEvery, keep, gaps, hasSharedStore: locations.hasSharedStore },
+    ...{ format: 1, at, every, verifyEvery, keep, gaps, hasSharedStore, joinedAs },
     computeFlags: computeFlags(await readCompute(agentDir)),
     // Databases come before files, so that every upload that a row names is in the backup.
     services: await saveServices(transfer),
@@ -71,7 +70,7 @@ export async function takeBackup(
       transfer,
       apps.map(({ app }) => app),
     ),
-    artifacts: await saveArtifacts(transfer, apps.filter(isBackedUp)),
+    artifacts: await saveArtifacts(transfer, artifacts),
   }
   await writeFile(join(staged, manifestFile), JSON.stringify(manifest))
   const name = `${new Date(at).toISOString().slice(0, 19).replace(/[-:]/g, "").replace("T", "-")}-${server.slice(-3)}`
@@ -88,7 +87,7 @@ export async function takeBackup(
     gaps.push({ app: folder?.app, problem: `${path} cannot be read; check its permissions` })
   if (gaps.length === 0) await restic.tag(name, "complete", signal)
   // The status of a removed application announces nothing.
-  const present = apps.filter(isBackedUp)
+  const present = apps.filter(({ isRemoved }) => !isRemoved)
   return {
     gaps: gaps.map((gap) =>
       present.some(({ app }) => app === gap.app) || !gap.app
@@ -103,9 +102,12 @@ export async function takeBackup(
   }
 }
 
-function contentsOf(application: Application, { services, folders }: Manifest): readonly string[] {
+function contentsOf(
+  application: Inventory["apps"][number],
+  { services, folders }: Manifest,
+): readonly string[] {
   const isOwn = (app: AppName, region: string): boolean =>
-    app === application.app && productionRegions(application).some(({ name }) => name === region)
+    app === application.app && (application.production?.includes(region) ?? true)
   const names = services.flatMap(({ record: { app, spec }, data }) => {
     if (!data || data.kind === "deleted" || !isOwn(app, spec.region)) return []
     return data.kind === "files" && spec.state === "running"

@@ -9,7 +9,6 @@ import { scheduleEffects } from "../core/operations/scheduled-commands.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Effect, MeasureSpec } from "../core/state/effects.ts"
 import type { Command } from "../core/state/input.ts"
-import { backupProblem } from "../core/status/backups.ts"
 import { wanted } from "../core/wanted.ts"
 import type { KeyedQueue } from "../lib/serial-queue.ts"
 import type { StoredEvent } from "../ports/journal.ts"
@@ -319,9 +318,6 @@ export class ApplicationLoop implements Holding {
     else this.#cluster.lend(cluster)
     this.#isClusterUneventful = isUneventful(this.ledger.state, cluster)
     recordServerConditions(this.conditions, this.ledger.state, cluster, agents)
-    const own = cluster.servers.get(backupServer)
-    if (own)
-      this.conditions.set({ kind: "backup-failing" }, backupProblem(this.ledger.state, own.backups, own.at))
 
     // An observation without changes is applied too: it lets the rules check the time.
     const standings = this.#liveness.standings(this.ledger.state, cluster)

@@ -98,7 +98,7 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
       `${options.dir} contains no server identity; run immunity agent join first, or pass --router-dir to run a local agent with a router`,
     )
   const dir = resolve(options.dir)
-  refusePendingRestore(dirname(dir))
+  refusePendingRestore(identity ? dir : dirname(dir))
   makeFolder(dir, agentFolderMode())
   for (const own of ["artifacts", "jobs", "logs", "sources"]) makeFolder(join(dir, own), 0o700)
   recordPlatform(dir, options.compute)
@@ -125,8 +125,7 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
     ...providers,
     ...throwawayUsers(options),
     ...servicesOf(options),
-    openBackups:
-      identity || pod ? undefined : (changed) => BackupScheduler.open(dir, options.compute, changed),
+    openBackups: pod ? undefined : (changed) => BackupScheduler.open(dir, options.compute, changed),
     routing:
       identity || routerDir === undefined
         ? replicaIn(routerDir ?? join(dir, "router"), options, pod)

@@ -82,6 +82,8 @@ export type Observed = {
   readonly instances: readonly AgentInstance[]
   /** Absent if its platform does not manage groups. Their members are among `instances`. */
   readonly groups?: readonly AgentGroup[] | undefined
+  /** Those with data folders here, including the volumes of images; absent if there are none. */
+  readonly appsWithData?: readonly AppName[] | undefined
   /** Absent if it cannot run services. */
   readonly services?: readonly AgentService[] | undefined
   /** Tests of a group can run as tasks. */

@@ -13,6 +13,8 @@ export type SiteOptions = {
   readonly services?: string
   readonly yaml?: string
   readonly containers?: { readonly socket: string; readonly base: string }
+  /** More flags of `serve`. */
+  readonly args?: readonly string[]
   readonly withoutRoot?: boolean
   /** A folder to put first on the PATH. */
   readonly programs?: string
@@ -48,6 +50,7 @@ export class Site implements AsyncDisposable {
     services = "",
     yaml = "",
     containers,
+    args = [],
     withoutRoot,
     programs = "/usr/local/bin",
   }: SiteOptions): Promise<Site> {
@@ -61,7 +64,7 @@ ${yaml}`
     const env = { PATH: `${programs}:${process.env.PATH}`, HOME: "" }
     const cluster = await Cluster.open(1, pipeline, {
       env,
-      args: ["--engine", containers?.socket ?? "none"],
+      args: ["--engine", containers?.socket ?? "none", ...args],
       before: withoutRoot ? ["setpriv", `--reuid=${nobody}`, `--regid=${nobody}`, "--clear-groups"] : [],
     })
     env.HOME = cluster.dir
@@ -156,7 +159,7 @@ ${yaml}`
   }
 
   get restore(): readonly string[] {
-    return ["restore", "--key", this.keyFile, ...(this.cluster.plane.options.args ?? [])]
+    return ["restore", "--key", this.keyFile, ...(this.cluster.plane.options.args?.slice(0, 2) ?? [])]
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -47,7 +47,7 @@ export type StoredBackup = {
 const [hour, day] = [3_600_000, 86_400_000]
 const firstRetry: Duration = hour / 4
 
-/** Only the control plane's own server takes backups. */
+/** The control plane's own server, whose backups have the journal and the secrets. */
 export const backupServer: ServerName = "local"
 
 /** The limit for taking or verifying one backup. */

@@ -14,18 +14,31 @@ const report: BackupReport = {
 }
 
 it("gives the age of the last backup, and of the last one that was restored", () => {
-  expect(backupSummary(app, report, ["local"], now + hour)?.sentence).toBe(
+  expect(backupSummary(app, [{ server: "local", report, hasData: true }], now + hour)?.sentence).toBe(
     "taken 1h ago (configuration, db); the last one that passed a test restore is 3 days old",
   )
 })
 
 it("points out production data that is in no backup", () => {
-  expect(backupSummary(app, undefined, [], now)).toBeUndefined()
-  expect(backupSummary(app, undefined, ["local"], now)?.state).toBe("missing")
-  expect(backupSummary(app, { ...report, saved: {} }, ["local"], now)?.state).toBe("missing")
-  expect(backupSummary(app, report, ["web-2"], now)).toMatchObject({
+  expect(backupSummary(app, [{ server: "local", report: undefined, hasData: false }], now)).toBeUndefined()
+  expect(backupSummary(app, [{ server: "local", report: undefined, hasData: true }], now)?.state).toBe(
+    "missing",
+  )
+  expect(
+    backupSummary(app, [{ server: "local", report: { ...report, saved: {} }, hasData: true }], now)?.state,
+  ).toBe("missing")
+  expect(
+    backupSummary(
+      app,
+      [
+        { server: "local", report, hasData: false },
+        { server: "web-2", report: undefined, hasData: true },
+      ],
+      now,
+    ),
+  ).toMatchObject({
     state: "missing",
-    sentence: expect.stringContaining("on web-2 is not backed up"),
+    sentence: expect.stringContaining("on web-2: Immunity has no backup"),
   })
 })
 

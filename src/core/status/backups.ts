@@ -1,11 +1,9 @@
 import { ofKind } from "../conditions/condition.ts"
 import { type BackupReport, backupServer, gapsOf, isOverdue } from "../model/backups.ts"
 import { formatDuration } from "../model/durations.ts"
-import { listOf } from "../model/format-numbers.ts"
 import type { AppName, ServerName } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
-import { productionRegions, stableIn } from "../state/places.ts"
 import { clause, type Description, type Situation } from "./description.ts"
 import { inProduction } from "./text.ts"
 
@@ -46,34 +44,58 @@ export function backupProblem(
   return (verification?.failures ?? 0) > 3 ? "the test restore is interrupted again and again" : undefined
 }
 
-/** Undefined if there are neither backups nor production data. `holders`: servers that are seen to keep such data. */
+/** A server that responds. `hasData`: it keeps production data of the application. */
+export type ServerBackups = {
+  readonly server: ServerName
+  readonly report: BackupReport | undefined
+  readonly hasData: boolean
+}
+
+const worstFirst = ["failing", "missing", "unverified", "restored"] as const
+
+/** Undefined if there are neither backups nor production data. */
 export function backupSummary(
   app: Application,
-  report: BackupReport | undefined,
-  holders: readonly ServerName[],
+  servers: readonly ServerBackups[],
   now: Instant,
 ): BackupSummary | undefined {
-  if (app.source.preview) return undefined
-  const servers = [...new Set([...serversWithFolders(app), ...holders])]
-  const joined = servers.filter((server) => server !== backupServer)
-  const missing = [
-    ...(!report && servers.includes(backupServer)
-      ? ["Immunity has no backup of production's data; on the server, run: immunity backup set DESTINATION"]
-      : []),
-    ...(joined.length > 0
-      ? [`production's data on ${listOf(joined)} is not backed up, because joined servers take no backups`]
-      : []),
-  ]
-  if (!report) return missing.length > 0 ? { state: "missing", sentence: missing.join("; ") } : undefined
+  const needsBackup = servers.some(({ hasData }) => hasData)
+  const parts = servers
+    .filter(({ server, report, hasData }) => hasData || (server === backupServer && (report || needsBackup)))
+    .map((one) => ({ server: one.server, ...serverSummary(app, one, now) }))
+  const [worst] = worstFirst.flatMap((state) => parts.filter((part) => part.state === state))
+  if (!worst || app.source.preview) return undefined
+  return {
+    state: worst.state,
+    takenAt: worst.takenAt,
+    sentence: parts.map(({ server, sentence }) => onServer(server, sentence)).join("; "),
+  }
+}
+
+export const onServer = (server: ServerName, text: string): string =>
+  server === backupServer ? text : `on ${server}: ${text}`
+
+function serverSummary(
+  app: Application,
+  { server, report, hasData }: ServerBackups,
+  now: Instant,
+): BackupSummary {
+  if (!report)
+    return {
+      state: "missing",
+      sentence: `Immunity has no backup of ${hasData ? "production's data; on the" : "the configuration; on the control plane's"} server, run: immunity backup set DESTINATION`,
+    }
   const [saved, restoredAt] = [entryOf(report.saved, app.app), entryOf(report.restored, app.app)]
   const isFailing = backupProblem(app, report, now) !== undefined
   if (!saved)
     return {
       state: isFailing ? "failing" : "missing",
-      sentence: [`this server has not taken a complete backup of ${app.app} yet`, ...missing].join("; "),
+      sentence: `this server has not taken a complete backup of ${app.app} yet`,
     }
-  if (saved.contents.length === 0 && servers.includes(backupServer))
-    missing.push("production's data is not in it yet; on the server, run: immunity backup now")
+  const missing =
+    hasData && saved.contents.length === 0
+      ? ["production's data is not in it yet; on the server, run: immunity backup now"]
+      : []
   const tested =
     restoredAt === undefined
       ? "it has not been restored yet"
@@ -81,7 +103,7 @@ export function backupSummary(
         ? "it passed a test restore"
         : `the last one that passed a test restore is ${formatAge(now - restoredAt)} old`
   const sentence = [
-    `taken ${formatAge(now - saved.at)} ago (${["configuration", ...saved.contents].join(", ")})`,
+    `taken ${formatAge(now - saved.at)} ago (${[...(server === backupServer ? ["configuration"] : []), ...saved.contents].join(", ")})`,
     tested,
     ...(report.isOnSameDisk ? ["it is on the same disk as the data"] : []),
     ...missing,
@@ -93,13 +115,6 @@ export function backupSummary(
     takenAt: saved.at,
   }
 }
-
-const serversWithFolders = (app: Application): readonly ServerName[] =>
-  productionRegions(app).flatMap((region) =>
-    stableIn(app, region)?.policy.run.data?.length
-      ? Object.values(region.instances).map(({ server }) => server)
-      : [],
-  )
 
 const entryOf = <T>(all: Readonly<Record<AppName, T>> = {}, app: AppName): T | undefined =>
   Object.hasOwn(all, app) ? all[app] : undefined

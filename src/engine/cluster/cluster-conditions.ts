@@ -1,4 +1,5 @@
 import type { Condition } from "../../core/conditions/condition.ts"
+import { backupServer } from "../../core/model/backups.ts"
 import { isUncertified } from "../../core/model/certificate-problem.ts"
 import type { AppName, ServerName } from "../../core/model/ids.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
@@ -6,6 +7,7 @@ import type { Application } from "../../core/state/application.ts"
 import { poolName, routeName } from "../../core/state/input.ts"
 import { placesOf, poolOf, stableIn } from "../../core/state/places.ts"
 import { regionPolicy } from "../../core/state/rollout.ts"
+import { backupProblem, onServer } from "../../core/status/backups.ts"
 import type { Agent } from "../../ports/agent.ts"
 import type { ConditionSet } from "../condition-set.ts"
 import { type ClusterView, certificateProblemsIn } from "./cluster-view.ts"
@@ -38,6 +40,16 @@ export function recordServerConditions(
   }
   conditions.set({ kind: "responses-unreadable" }, unreadableResponses(cluster))
   conditions.set({ kind: "sessions-ignored" }, ignoredSessions(state, cluster))
+  if (cluster.servers.has(backupServer))
+    conditions.set({ kind: "backup-failing" }, failedBackup(state, cluster))
+}
+
+function failedBackup(state: Application, { servers }: ClusterView): string | undefined {
+  for (const { server, backups, at } of servers.values()) {
+    const problem = backupProblem(state, backups, at)
+    if (problem && (server === backupServer || usesServer(state, server))) return onServer(server, problem)
+  }
+  return undefined
 }
 
 /** An older agent or router drops the option from its table. Only regions without a rollout are conclusive. */

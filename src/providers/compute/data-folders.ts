@@ -106,7 +106,8 @@ export class DataFolders {
   ): Promise<{ readonly mounts: readonly DataVolume[]; readonly warnings: readonly string[] }> {
     return this.#queue.run(async () => {
       const home = join(this.#root, app, region)
-      await mkdir(home, { recursive: true, mode: 0o711 })
+      // An application with a folder here counts as having data to back up.
+      await mkdir(folders.length > 0 ? home : this.#root, { recursive: true, mode: 0o711 })
       const places = await Promise.all(folders.map((folder) => placeOf(folder, home, image)))
       const writers = writersOf(image)
       // Checked first, because processes that still use a folder need to traverse `home`.

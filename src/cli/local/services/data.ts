@@ -166,7 +166,7 @@ async function findService(app: string, name: string, { dir, region }: DataOptio
       exit.usage,
       `${dir} belongs to the user with the ID ${owner}; run this command as that user, such as with sudo -u '#${owner}'`,
     )
-  const agentDir = existsSync(join(dir, "agent")) ? join(dir, "agent") : dir
+  const agentDir = existsSync(join(dir, "identity.json")) ? dir : join(dir, "agent")
   const [home, homes] = [homeOf(agentDir, app, { region, name }), serviceHomes(agentDir)]
   const record = homes.includes(home) ? await readRecord(home) : undefined
   if (record) return { ...serviceServer(agentDir), home, record }

@@ -1,5 +1,7 @@
+import { Value } from "typebox/value"
 import { describe, expect, it } from "vitest"
 import { servicesPolicy } from "../../config/services.ts"
+import { ServiceSpecFields } from "../../ports/service-schemas.ts"
 import {
   active,
   newest,
@@ -228,4 +230,10 @@ it.for([
   world.dispatch({ type: "remove-app", reason: "test" })
   world.settle()
   expect(specs(world)).toMatchObject(left)
+})
+
+it("a spec has only the fields that an agent accepts", () => {
+  expect(specs(served(declaring(postgres)))?.map((spec) => Value.Check(ServiceSpecFields, spec))).toEqual([
+    true,
+  ])
 })

@@ -73,7 +73,7 @@ export function isInUse(app: Application, service: Named): boolean {
 /** The one place that decides whether a service runs. */
 export function serviceSpecOf(
   app: Application,
-  { isRetired, report: _, ...service }: RegionService,
+  { isRetired, report: _, builtAt: _builtAt, ...service }: RegionService,
 ): ServiceSpec {
   if (!isRetired || isInUse(app, service)) return { ...service, state: "running" }
   return { ...service, state: service.isPreview && app.removed ? "deleted" : "stopped" }

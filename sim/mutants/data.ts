@@ -8,7 +8,7 @@ const inDefaults = (...needs: readonly string[]): Pick<Mutant, "usesDefaults" | 
 
 /** Mutants of the rules for services, findings, rotations, snapshots and restores. */
 export const dataMutants: readonly Mutant[] = [
-  ...mutantsOf("src/core/state/services.ts", {
+  ...mutantsOf("src/core/state/service-usage.ts", {
     "services: a removal deletes the storage of any application": [
       "service.isPreview && app.removed",
       "app.removed",

@@ -6,6 +6,7 @@ import type { AgentContext, AgentParts } from "./agent-context.ts"
 import { AgentState } from "./agent-state.ts"
 import { artifactCommands } from "./artifact-commands.ts"
 import { ChangeSignal } from "./change-signal.ts"
+import { configVariables } from "./config-variables.ts"
 import { Configurations } from "./configurations.ts"
 import type { RunningRegion } from "./data-jobs.ts"
 import { Explanations } from "./diagnosis/explanations.ts"
@@ -52,10 +53,16 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       state.specs.map((one) => [`${one.app} ${one.spec.region} ${one.spec.release}`, one]),
     )
     return Promise.all(
-      [...pools.values()].map(async ({ app, spec: { id, region, run } }) => ({
-        ...{ app, region },
-        variables: { ...run.env, ...(await valuesOf(id)) },
-      })),
+      [...pools.values()].map(async ({ app, spec }) => {
+        // The name by which a container knows its service means nothing on the server.
+        const here = await services?.connect(app, spec, "agent").catch(() => undefined)
+        const variables = {
+          ...spec.run.env,
+          ...(await valuesOf(spec.id)),
+          ...configVariables(here?.configuration),
+        }
+        return { app, region: spec.region, variables }
+      }),
     )
   }
   const jobs = await Jobs.open(
@@ -87,6 +94,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     wasStarted: (id) => state.wasStarted(id),
     ended: changed,
   })
+  const services = await parts.openServices?.(changed)
   const fencing = new Fencing(dir, state)
   const queue = new KeyedQueue()
   const shutdown = new AbortController()
@@ -104,7 +112,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       isUsingData: () => jobs.hasDataJob || tasks.hasReleaseCommand,
     }),
     backups: await parts.openBackups?.(changed),
-    services: await parts.openServices?.(changed),
+    services,
     groups,
     queue,
     shutdown: shutdown.signal,

@@ -166,7 +166,7 @@ function printResult({ apps, manifest, gaps }: Rebuilt, root: string): void {
   line(
     manifest.joinedAs
       ? `Next, run immunity servers invite ${manifest.joinedAs} on the control plane, and its join command here with: ${["--dir", root, ...manifest.computeFlags].join(" ")}`
-      : `Next, start the server with its former flags: ${["immunity serve --dir", root, ...manifest.computeFlags].join(" ")}`,
+      : `Next, start the server, for example with: ${["immunity serve --dir", root, ...manifest.computeFlags].join(" ")}`,
   )
   for (const { app } of apps.filter(({ source, removed }) => source.preview && !removed))
     line(`A backup holds no previews, so then run: immunity app remove ${app} --reason restored`)

@@ -8,7 +8,7 @@ import type { Application, Region } from "../state/application.ts"
 import type { LocalTime } from "../state/limits.ts"
 import { stableIn, webInstances } from "../state/places.ts"
 import { regionPolicy } from "../state/rollout.ts"
-import { isInUse } from "../state/services.ts"
+import { isInUse } from "../state/service-usage.ts"
 
 /** Whether a rollout is in progress, forward or back; one that is still queued is not. */
 const moves = (app: Application): boolean =>

@@ -3,7 +3,8 @@ import { sameDefinition } from "../model/services.ts"
 import type { Instant } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Application } from "../state/application.ts"
-import { type RegionService, type ServiceEvent, serviceIn } from "../state/services.ts"
+import { serviceIn } from "../state/service-usage.ts"
+import type { RegionService, ServiceEvent } from "../state/services.ts"
 
 export function evolveServices(app: Application, event: ServiceEvent, at: Instant): Application {
   const { services = [] } = app

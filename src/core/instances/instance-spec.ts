@@ -5,7 +5,7 @@ import type { HealthPolicy, Policy, RunPolicy } from "../model/policy.ts"
 import type { Release } from "../state/application.ts"
 import type { InstanceSpec } from "../state/effects.ts"
 import { processOf } from "../state/process-types.ts"
-import { servicesOf } from "../state/services.ts"
+import { servicesOf } from "../state/service-usage.ts"
 
 /** A process without HTTP counts as healthy after a few seconds of running. */
 export const healthyWhileRunning: HealthPolicy = {

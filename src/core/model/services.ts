@@ -1,16 +1,17 @@
 import { canonicalJson } from "./canonical-json.ts"
 import type { RegionName, ServerName } from "./ids.ts"
-import type { DisposableService } from "./policy.ts"
 import type { Instant } from "./time.ts"
 
 type Variables = Readonly<Record<string, string>>
 
 export type ServiceEngine = "postgresql" | "mysql" | "mariadb" | "mongodb" | "redis"
 
+type Family = Exclude<ServiceEngine, "mariadb">
+
 type EngineFacts = {
   readonly title: string
   /** The entry with its shell code in `services/engines.ts`. */
-  readonly family: DisposableService
+  readonly family: Family
   readonly repository: string
   readonly defaultVersion: string
   /** How many leading numbers of a version decide the format of its storage. */
@@ -136,7 +137,7 @@ export function serviceAddress(
 ): ServiceAddress {
   const [user, database] = engine === "redis" ? ["default", "0"] : [serviceLogin, serviceLogin]
   const rest = `${password}@${host}:${port}/${database}`
-  const urls: Readonly<Record<DisposableService, string>> = {
+  const urls: Readonly<Record<Family, string>> = {
     postgresql: `postgresql://${user}:${rest}`,
     mysql: `mysql://${user}:${rest}`,
     mongodb: `mongodb://${user}:${rest}?authSource=admin&directConnection=true`,

@@ -8,15 +8,8 @@ import type { Effect } from "../state/effects.ts"
 import type { Command, ServerFacts } from "../state/input.ts"
 import { activeIn, servedIn } from "../state/places.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
-import {
-  declarationIn,
-  isInUse,
-  type RegionService,
-  type ServiceReport,
-  serviceIn,
-  serviceSpecOf,
-  servicesOf,
-} from "../state/services.ts"
+import { declarationIn, isInUse, serviceIn, serviceSpecOf, servicesOf } from "../state/service-usage.ts"
+import type { RegionService, ServiceReport } from "../state/services.ts"
 
 /** Adds the services that an approved rollout needs, and returns whether it may start. It changes none that has data. */
 export function prepareServices(draft: Draft, rollout: Rollout): boolean {

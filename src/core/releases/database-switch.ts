@@ -2,7 +2,7 @@ import { valuesIn } from "../model/configuration.ts"
 import type { RegionName } from "../model/ids.ts"
 import { addressVariables, type ServicePolicy } from "../model/services.ts"
 import type { Release } from "../state/application.ts"
-import { declarationIn, servicesOf } from "../state/services.ts"
+import { declarationIn, servicesOf } from "../state/service-usage.ts"
 
 /** Whether `next` keeps data in a service that `previous` keeps elsewhere. Side by side, each would miss the other's writes. */
 export const switchesDatabase = (

@@ -12,7 +12,8 @@ import {
 } from "../model/services.ts"
 import type { Application, Release } from "../state/application.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
-import { declarationIn, type RegionService, serviceIn, servicesOf } from "../state/services.ts"
+import { declarationIn, serviceIn, servicesOf } from "../state/service-usage.ts"
+import type { RegionService } from "../state/services.ts"
 import { isHotfix } from "../state/soundness.ts"
 import { switchedVariable } from "./database-switch.ts"
 

@@ -6,7 +6,8 @@ import { pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application, Release } from "../state/application.ts"
 import { productionRegions, servedIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { declarationIn, isInUse, type RegionService } from "../state/services.ts"
+import { declarationIn, isInUse } from "../state/service-usage.ts"
+import type { RegionService } from "../state/services.ts"
 import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
 import { activeRollouts, needsOperator } from "./operator-actions.ts"
 
@@ -32,7 +33,7 @@ export const isDown = (app: Application, service: RegionService): boolean =>
   service.report?.state !== "ready" && declarationIn(servingWith(app, service), service) !== undefined
 
 /** It is shown once no approval or check is pending. */
-export const shownServiceWait = (app: Application, rollout: Rollout): ServiceWait | undefined =>
+const shownServiceWait = (app: Application, rollout: Rollout): ServiceWait | undefined =>
   needsOperator(rollout) || pendingCheck(rollout) ? undefined : serviceWait(app, rollout)
 
 export function serviceWaitSentence(app: Application, rollout: Rollout): string | undefined {

@@ -60,7 +60,7 @@ export async function databasesOf(
   { engine, copiesIn, signal }: Context,
   cleanup: AsyncDisposableStack,
 ): Promise<readonly Address[]> {
-  if (!address || !software) throw new Error("it has no storage on this server; see immunity services")
+  if (!address || !software) throw new Error("it has no storage on this server; see immunity status")
   await using session = await connect({ ...address, database: "postgres" }, signal)
   const all = await textsOf(
     session,

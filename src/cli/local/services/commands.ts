@@ -10,21 +10,20 @@ export function addServiceDataCommands(program: Command): void {
       "--region <name>",
       "the region of the service",
     )
-  const data = () => import("./data.ts")
   on("export <app> <name> <file>", "Write a consistent dump of a running database to a new file").action(
     async (app: string, name: string, file: string, options: DataOptions) =>
-      (await data()).exportData(app, name, file, options),
+      (await import("./data.ts")).exportData(app, name, file, options),
   )
   on("import <app> <name> [file]", "Replace the data of a service with a dump; its present storage is kept")
     .option("--empty", "start with no data instead of a dump")
     .option("--yes", "do not ask for confirmation")
     .action(async (app: string, name: string, file: string | undefined, options: DataOptions) =>
-      (await data()).importData(app, name, file, options),
+      (await import("./data.ts")).importData(app, name, file, options),
     )
   on("delete <app> <name>", "Delete all data of a service that has been stopped")
     .option("--replaced", "delete only the storage that imports have replaced")
     .option("--yes", "do not ask for confirmation")
     .action(async (app: string, name: string, options: DataOptions) =>
-      (await data()).deleteData(app, name, options),
+      (await import("./data.ts")).deleteData(app, name, options),
     )
 }

@@ -1,0 +1,47 @@
+import { valuesIn } from "../model/configuration.ts"
+import type { RegionName } from "../model/ids.ts"
+import { addressVariables, type ServicePolicy, type ServiceSpec } from "../model/services.ts"
+import type { Application, Release } from "./application.ts"
+import { poolsIn, releasesIn } from "./places.ts"
+import type { RegionService, ServiceKey } from "./services.ts"
+
+export const serviceIn = (
+  { services }: Application,
+  region: RegionName,
+  name: string,
+): RegionService | undefined => services?.find((one) => one.region === region && one.name === name)
+
+/** The variable of the configuration whose address replaces a service in a region. */
+export const externalVariable = (
+  service: ServicePolicy,
+  { configuration }: Release,
+  region: RegionName,
+): string | undefined =>
+  addressVariables(service).find((variable) => Object.hasOwn(valuesIn(configuration, region), variable))
+
+/** The declared services of a release that no external address replaces in a region. */
+export const servicesOf = (release: Release | undefined, region: RegionName): readonly ServicePolicy[] =>
+  release?.policy.run.services?.filter((one) => externalVariable(one, release, region) === undefined) ?? []
+
+export const declarationIn = (
+  release: Release | undefined,
+  { region, name }: ServiceKey,
+): ServicePolicy | undefined => servicesOf(release, region).find((one) => one.name === name)
+
+/** Whether a pool that serves, is kept, is queued or still has instances needs the service. */
+export function isInUse(app: Application, service: ServiceKey): boolean {
+  const region = app.regions.find(({ name }) => name === service.region)
+  const releases = region
+    ? [...poolsIn(region).map((pool) => app.rollouts[pool]?.release ?? ""), ...releasesIn(region)]
+    : []
+  return releases.some((id) => declarationIn(app.releases[id], service))
+}
+
+/** The one place that decides whether a service runs. */
+export function serviceSpecOf(
+  app: Application,
+  { isRetired, report: _, builtAt: _builtAt, ...service }: RegionService,
+): ServiceSpec {
+  if (!isRetired || isInUse(app, service)) return { ...service, state: "running" }
+  return { ...service, state: service.isPreview && app.removed ? "deleted" : "stopped" }
+}

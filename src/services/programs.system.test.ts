@@ -86,6 +86,12 @@ describe.skipIf(!pathOf("redis"))("the storage of a service", { timeout }, () =>
     expect(await db.run(count)).toBe("1")
   })
 
+  test("still serves processes after the engine of its former containers is gone", async () => {
+    const db = await withNote()
+    await db.restartAgent(() => writeFileSync(join(db.home, "used-by-containers"), ""))
+    await db.ready()
+  })
+
   test("is deleted with a preview", async () => {
     const db = await withNote({ isPreview: true })
     const pid = pidIn(db.home)

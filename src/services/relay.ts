@@ -1,5 +1,6 @@
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
+import { findEngine } from "../providers/containers/find-engine.ts"
 import { withOwnNode } from "../providers/containers/own-node.ts"
 import { containerOf, containersOf, networkOf, nobody } from "./container-runtime.ts"
 import { type StoredService, scriptFailure } from "./runtime.ts"
@@ -40,3 +41,15 @@ export async function startRelay(service: StoredService, signal: AbortSignal): P
   const text = Buffer.concat(output).toString()
   if (text.trim() !== "") throw scriptFailure(service, text)
 }
+
+export async function stopRelay(service: StoredService): Promise<void> {
+  await (await containersOf(service)).remove(containerOf(service), 0)
+}
+
+/** Throws a relay's error only if the engine responds. Without one, only processes can use the service, and they need no relay. */
+export const unlessEngineIsGone =
+  (service: StoredService) =>
+  async (error: unknown): Promise<void> => {
+    const socket = await service.engine()
+    if (socket !== undefined && (await findEngine([socket]).catch(() => undefined))) throw error
+  }

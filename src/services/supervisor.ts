@@ -7,7 +7,7 @@ import { type ServiceFacts, type ServiceSpec, sameDefinition } from "../core/mod
 import { backoffMs } from "../lib/backoff.ts"
 import { errorText } from "../lib/error-text.ts"
 import { SerialQueue } from "../lib/serial-queue.ts"
-import { containerOf, containersOf, networkOf } from "./container-runtime.ts"
+import { containersOf, networkOf } from "./container-runtime.ts"
 import { acceptsConnections, probe, probeIntervalOf } from "./probe.ts"
 import {
   deletionMarkIn,
@@ -19,7 +19,7 @@ import {
   writeStorage,
 } from "./records.ts"
 import { redefined, withImagePresent } from "./redefine.ts"
-import { startRelay } from "./relay.ts"
+import { startRelay, stopRelay, unlessEngineIsGone } from "./relay.ts"
 import type { StoredService } from "./runtime.ts"
 import { ServiceLog } from "./service-log.ts"
 import {
@@ -106,7 +106,7 @@ export class ServiceSupervisor {
   async stopServer(): Promise<void> {
     const stored = await storedService(this.#service)
     if (stored) await runtimeOf(stored).stop()
-    if (stored && this.#hasRelay(stored)) await (await containersOf(stored)).remove(containerOf(stored), 0)
+    if (stored && this.#hasRelay(stored)) await stopRelay(stored).catch(unlessEngineIsGone(stored))
     this.#startedAt = undefined
   }
 
@@ -205,7 +205,7 @@ export class ServiceSupervisor {
     if (isRunning === undefined) return { state: "ready" }
     if (!isRunning) return this.#start(stored, signal)
     this.#log.follow(stored, signal)
-    await this.#keepRelay(stored)
+    await this.#keepRelay(stored).catch(unlessEngineIsGone(stored))
     const wasReady = this.#health?.state === "ready"
     if (wasReady && performance.now() - this.#probedAt < probeIntervalOf(stored)) return { state: "ready" }
     // A single failure of a server that was ready is checked again.

@@ -209,6 +209,21 @@ it("a service that is down is an outage, and a new commit waits for it without a
   expect(serving(world)).toBe("b2")
 })
 
+it.for<[string, Declared]>([
+  ["both releases use", postgres],
+  ["the canary adds", {}],
+])("a service that %s can be restarted during a rollout only once it has failed", ([, before]) => {
+  const world = served(declaring(before))
+  world.push("b2", declaring(postgres))
+  world.settle()
+  const restart = () => world.dispatch({ type: "apply-service", region: "prod", name: "db", reason: "hangs" })
+  expect(restart().refused?.message).toContain("in progress")
+  if (world.services) world.services.problem = "it does not respond"
+  world.turns(2)
+  expect([active(world, "prod")?.phase.name, restart().refused]).toEqual(["shifting", undefined])
+  expect(world.state.services).toMatchObject([{ isRetired: false, appliedAt: world.now }])
+})
+
 it("a platform without services points to a managed database, whose address lets the release continue", () => {
   const world = new CoreWorld()
   world.services = undefined

@@ -48,7 +48,7 @@ export function retireUnstartedServices(draft: Draft): void {
   }
 }
 
-/** Makes a service what the region's queued release declares, or else its serving one. */
+/** Makes a service what the region's queued release declares, or else its serving one, or else its canary. */
 export function applyService(
   draft: Draft,
   { region: regionName, name, reason }: Extract<Command, { type: "apply-service" }>,
@@ -61,13 +61,17 @@ export function applyService(
       `${state.app} has no service ${name} in ${regionName}; see: immunity status ${state.app}`,
     )
   const active = activeIn(state, region)
-  if (state.releaseJob || (active && active.phase.name !== "queued" && active.phase.name !== "holding"))
+  const isBusy =
+    state.releaseJob || (active && active.phase.name !== "queued" && active.phase.name !== "holding")
+  // A restart is the remedy for a service that hangs, and the work in progress may be waiting for it.
+  if (isBusy && service.report?.state !== "failed")
     return refuse(
       "wrong-phase",
       `a rollout or a release command is in progress, and could fail while ${name} restarts; wait for it to end`,
     )
   const queued = active?.phase.name === "queued" ? active : undefined
-  const release = queued ? state.releases[queued.release] : servedIn(state, region)
+  const candidates = [queued ? undefined : servedIn(state, region), active && state.releases[active.release]]
+  const release = candidates.find((one) => declarationIn(one, service))
   const [declared, named] = [declarationIn(release, service), { region: regionName, name }]
   if (!release || !declared) {
     draft.add({ type: "service-retired", ...named }, reason)

@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process"
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { Readable } from "node:stream"
+import { finished } from "node:stream/promises"
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest"
 import { anotherEngine, realEngine } from "../../test/support/engine.ts"
 import type { ArtifactTransfer } from "../ports/artifacts.ts"
@@ -41,14 +42,17 @@ describe.skipIf(!engine)("between two servers with an engine each, and no regist
     dir = engine.folder()
     containers = dockerEngine({ socket: other.socket, owner: key })
     await containers.removeImage(digest, signal)
-    here = imageTransfer({
+    here = sender()
+    there = imageTransfer({ dir: join(dir, "coming"), containers, ...kept() })
+  })
+
+  const sender = () =>
+    imageTransfer({
       dir: join(dir, "leaving"),
       containers: engine.containers,
       provenances: provenancesIn(engine.images),
       artifacts: engine.artifacts,
     })
-    there = imageTransfer({ dir: join(dir, "coming"), containers, ...kept() })
-  })
 
   /** The other server's stores for images. */
   const kept = () => ({
@@ -64,6 +68,13 @@ describe.skipIf(!engine)("between two servers with an engine each, and no regist
     how(folder)
     return packed(folder)
   }
+
+  it("keeps the images of two senders with one folder apart", async () => {
+    const [first, second] = [await here.pack(engine.digest), await sender().pack(digest)]
+    await there.unpack(digest, second)
+    await finished(first.resume())
+    expect(await there.has(digest)).toBe(true)
+  })
 
   it("transfers an image with its source tree, provenance and digest, and runs it", async () => {
     expect(await there.has(engine.digest)).toBe(false)

@@ -1,5 +1,5 @@
 import { createReadStream, createWriteStream, existsSync } from "node:fs"
-import { lstat, mkdir, readFile, writeFile } from "node:fs/promises"
+import { lstat, mkdir, mkdtemp, readFile, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { pipeline } from "node:stream/promises"
 import type { Digest } from "../core/model/ids.ts"
@@ -31,11 +31,9 @@ export type ImageTransfer = ArtifactTransfer & Pick<ArtifactFolder, "addReceived
  */
 export function imageTransfer(parts: ImageTransferParts): ImageTransfer {
   const { containers, provenances, artifacts } = parts
-  let passing = 0
   const folder = async (): Promise<string> => {
-    const path = join(parts.dir, `${process.pid}-${passing++}`)
-    await mkdir(path, { recursive: true, mode: 0o700 })
-    return path
+    await mkdir(parts.dir, { recursive: true, mode: 0o700 })
+    return mkdtemp(join(parts.dir, "image-"))
   }
   /** The origin with the image's address in the registry; unchanged while the registry does not accept it. */
   const published = async (origin: Provenance, signal: AbortSignal): Promise<Provenance> => {

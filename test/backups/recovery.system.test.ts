@@ -131,6 +131,8 @@ describe.skipIf(!canTestBackups)("a server that was lost", { timeout }, () => {
       return (await fetch(`http://127.0.0.1:${record?.port}`)).text()
     }
     await site.deploy()
+    // A backup also has the image of the previous release.
+    await site.cluster.climb(site.cluster.commit("Release again", "none"), "succeeded")
     await site.get({ add: "a" })
     await count()
     await site.backUpTo([join(site.cluster.dir, "backups")])

@@ -32,6 +32,7 @@ import { DockerImages } from "./docker-images.ts"
 import { execIn } from "./exec.ts"
 import { filesOf, kindAt, seesFolder, textAt } from "./files.ts"
 import { settingsOf } from "./image-settings.ts"
+import { PacedCheck } from "./paced-check.ts"
 import { demultiplex, EngineRefused, open } from "./wire.ts"
 
 export const ownerLabel = "immunity.agent"
@@ -69,6 +70,8 @@ class DockerEngine extends DockerImages implements Containers {
   readonly #inspecting = new Map<string, Promise<Container | undefined>>()
   /** Ids of containers with this agent's mark. */
   readonly #mine = new Set<string>()
+  /** To list a container's changes, Docker walks its whole image, which takes seconds of CPU time. */
+  readonly #fileChanges = new Map<string, PacedCheck<Static<typeof Changes>>>()
   readonly #fileAccess = new SerialQueue()
 
   constructor({ socket, owner, host = "127.0.0.1", configurations, data, networkOf }: DockerEngineParts) {
@@ -174,8 +177,8 @@ class DockerEngine extends DockerImages implements Containers {
       listed.map(({ Id: id, State: state }) => this.#inspect(id, state, signal)),
     )
     const ids = new Set(listed.map(({ Id }) => Id))
-    for (const id of this.#inspected.keys()) if (!ids.has(id)) this.#inspected.delete(id)
-    for (const id of this.#mine) if (!ids.has(id)) this.#mine.delete(id)
+    for (const known of [this.#inspected, this.#mine, this.#fileChanges])
+      for (const id of known.keys()) if (!ids.has(id)) known.delete(id)
     return found.filter((container) => container !== undefined)
   }
 
@@ -214,7 +217,9 @@ class DockerEngine extends DockerImages implements Containers {
     if (known && container.state === "running")
       this.#inspected.set(id, { state: known.state, container, cacheHits: 0 })
     const path = `/containers/${id}/changes`
-    const files = await this.api.call(Changes, { method: "GET", path, signal })
+    const paced = this.#fileChanges.get(id) ?? new PacedCheck<Static<typeof Changes>>([])
+    this.#fileChanges.set(id, paced)
+    const files = await paced.latest(() => this.api.call(Changes, { method: "GET", path, signal }))
     const { scratch = [], caches = [] } = spec.ordinary ?? {}
     const kept = [...(spec.data ?? []).map(({ at }) => at), ...scratch, ...caches]
     return [

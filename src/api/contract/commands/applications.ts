@@ -368,6 +368,7 @@ export const applicationCommands = {
     consequences: () => [
       "a full-size copy of the region starts and receives no traffic",
       "the region's tests run against the copy, which is then removed",
+      "the newest backup, if there is one, is restored into a throwaway folder, which slows requests",
       "the drill is cancelled if a rollout starts or a real failure occurs",
     ],
   }),

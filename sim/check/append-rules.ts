@@ -57,6 +57,12 @@ export class AppendRules {
     for (const event of stored) {
       this.#before(event, stored, command !== undefined, report)
       this.#findings.log.add(event, this.#world.timeline.now)
+      // A hotfix ends a queued rollout at once, without an abort.
+      if (
+        event.event.type === "rollout-cancelled" &&
+        stored.some((one) => one.event.type === "release-selected")
+      )
+        this.#findings.log.markYielded(stream, event.event.rollout)
     }
     const state = this.#findings.log.state(stream)
     for (const { what, commands } of state ? standstills(state, this.#world.timeline.now) : [])

@@ -16,7 +16,7 @@ export type RolloutHistory = {
   ended: boolean
   /** A newer rollout replaced it before its start, or a blocker interrupted a recreate. */
   superseded: boolean
-  /** It gave way to a newer release after its start, without a verdict. */
+  /** It gave way to a newer release after its start, or to a hotfix, without a verdict. */
   yielded: boolean
   /** Its application was removed. */
   removed: boolean
@@ -125,6 +125,11 @@ export class CommittedLog {
       default:
         if ("rollout" in event && event.rollout !== undefined) this.#rollout(app, event.rollout, event, now)
     }
+  }
+
+  markYielded(app: string, rollout: number): void {
+    const past = this.past(app, rollout)
+    if (past) past.yielded = true
   }
 
   /** Pauses, locks and quarantines end with the removal of their application. */

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process"
-import { chmodSync, cpSync, mkdirSync, writeFileSync } from "node:fs"
+import { chmodSync, cpSync, mkdirSync, statSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { connectAgent, shutdownAgent } from "../../src/agent/client.ts"
 import type { AppView, RolloutView, TimelineEntry } from "../../src/api/contract/views.ts"
@@ -221,6 +221,8 @@ export class Cluster {
 
 /** Runs git with the configuration of the repository alone. */
 export function git(repository: string, ...args: readonly string[]): string {
-  const env = { PATH: process.env.PATH ?? "", HOME: repository, GIT_CONFIG_NOSYSTEM: "1" }
+  // Lets root use a repository that was handed to the server's user.
+  const SUDO_UID = String(statSync(repository).uid)
+  const env = { PATH: process.env.PATH ?? "", HOME: repository, GIT_CONFIG_NOSYSTEM: "1", SUDO_UID }
   return execFileSync("git", args, { cwd: repository, encoding: "utf8", env })
 }

@@ -93,6 +93,15 @@ regions:
       expect(code, stdout + stderr).toBe(0)
       return stdout
     }
+    /** One that is draining may have exited since it was listed. */
+    const killContainers = async (...filter: string[]) => {
+      const ids = engine
+        .command("ps", "--quiet", ...filter)
+        .split("\n")
+        .filter(Boolean)
+      const kills = await Promise.allSettled(ids.map((id) => engine.call("POST", `/containers/${id}/kill`)))
+      expect(kills.map(({ status }) => status)).toContain("fulfilled")
+    }
     async function unlock() {
       for (const { id } of (await cluster.app()).locks)
         await cluster.call("POST", `/v1/apps/papi/locks/${id}/release`, { reason: "a test" })
@@ -175,14 +184,7 @@ regions:
       await expectNothingLost()
       process.kill(Number((await observe()).pid), "SIGKILL")
       await observe()
-      if (isContainer)
-        engine.command(
-          "kill",
-          ...engine
-            .command("ps", "--quiet", "--filter", "label=immunity.region=production")
-            .trim()
-            .split("\n"),
-        )
+      if (isContainer) await killContainers("--filter", "label=immunity.region=production")
       else
         for (const { pid, name } of processesOf(cluster.dir))
           if (name.endsWith(": node server.js")) process.kill(pid, "SIGKILL")
@@ -205,8 +207,7 @@ regions:
       await expect
         .poll(() => processesOf(cluster.dir).map(({ pid }) => process.kill(pid, "SIGKILL")), wait)
         .toEqual([])
-      for (const id of engine.command("ps", "--quiet").split("\n").filter(Boolean))
-        await engine.call("POST", `/containers/${id}/kill`).catch(() => undefined)
+      if (isContainer) await killContainers()
       cluster.serve()
       await expectNothingLost()
       await cluster.quiet()

@@ -7,7 +7,8 @@ export { sleep }
 /** The time in ms to allow for a minute of work on an overloaded machine. Only a failing test waits that long. */
 export const slowMinute = 180_000
 
-const maxIntervalMs = 50
+/** A tenth of the time waited so far. Most checks ask a server, and take CPU time from the work that they wait for. */
+const intervalAfter = (waitedMs: number): number => Math.min(Math.max(waitedMs / 10, 5), 250)
 
 /**
  * Polls until `check` returns neither undefined nor false, and returns that value. A failed assertion ends the wait;
@@ -19,9 +20,9 @@ export async function until<T>(
   timeoutMs = slowMinute,
   describeState: () => Promise<string> = async () => "",
 ): Promise<Exclude<T, undefined | false>> {
-  const deadline = performance.now() + timeoutMs
+  const startedAt = performance.now()
   let lastError = ""
-  for (let intervalMs = 5; ; intervalMs = Math.min(intervalMs * 1.5, maxIntervalMs)) {
+  for (;;) {
     try {
       const found = await check()
       if (found !== undefined && found !== false) return found as Exclude<T, undefined | false>
@@ -29,11 +30,12 @@ export async function until<T>(
       if (error instanceof Error && error.name === "AssertionError") throw error
       lastError = errorText(error)
     }
-    if (performance.now() > deadline) {
+    const waitedMs = performance.now() - startedAt
+    if (waitedMs > timeoutMs) {
       const state = [await describeState(), lastError].filter(Boolean).join("; last error: ")
       throw new Error(`waited ${timeoutMs / 1_000} s for ${what}; now: ${state}`)
     }
-    await sleep(intervalMs)
+    await sleep(intervalAfter(waitedMs))
   }
 }
 

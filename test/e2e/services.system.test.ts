@@ -8,6 +8,9 @@ import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { Cluster, git } from "../support/cluster.ts"
 import { realEngine } from "../support/engine.ts"
 import { commandLineOf, stopAtFirstFailure } from "../support/for-tests.ts"
+import { suiteOption } from "../support/suite-options.ts"
+
+// Flags: --releases 2, the number of releases as containers.
 
 const initdb = installedPrograms("postgresql").find((path) => path.startsWith("/usr/lib/"))
 const major = initdb && Number.parseInt(versionOf(initdb), 10)
@@ -49,7 +52,7 @@ describe.skipIf(!engine).for([
   { kind: "processes", releases: 20, start: "start: node server.js", more: "" },
   {
     kind: "containers",
-    releases: Number(process.env.IMMUNITY_TEST_RELEASES ?? 2),
+    releases: Number(suiteOption("releases") ?? 2),
     start: "build: { dockerfile: Dockerfile }",
     more: ", memo: { image: memcached:1, port: 11211 }",
   },

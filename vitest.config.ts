@@ -56,8 +56,8 @@ const alone = (position: number, maxWorkers = 1): Options => ({
 /** The long files, in three classes of decreasing duration. Without a cache, Vitest goes by size. */
 const longest = [
   /\/(incident-replay|install|upgrade|kill-control-plane|round-trips|static-checks)\./,
-  /\/(simulation|exploration|migration-trial|snapshots|late-fault|few-users|isolation)\./,
-  /\/(test\/(e2e|faults|restores)|sim|init\/trial)\b/,
+  /\/(simulation|exploration|migration-trial|snapshots|late-fault|few-users|isolation|databases|recovery)\./,
+  /\/(test\/(e2e|faults|restores|backups|declared-services)|sim|init\/trial)\b/,
 ]
 
 /** A long file at the end would leave the other workers idle. */

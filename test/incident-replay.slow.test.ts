@@ -13,8 +13,8 @@ const remedy =
 
 // All cases take half an hour of CPU time. The suite `replay` compares them.
 describe("the replay of the incident benchmark", { timeout: 60 * 60_000 }, () => {
-  it("has the recorded outcome for every fourth case of each set", async () => {
-    const sample = Object.values(sets).flatMap(({ cases }) => cases.filter((_, index) => index % 4 === 0))
+  it("has the recorded outcome for every twelfth case of each set", async () => {
+    const sample = Object.values(sets).flatMap(({ cases }) => cases.filter((_, index) => index % 12 === 0))
     const rows = await replayAll(sample.map(taskOf), availableParallelism())
     expect(changedOutcomes(rows), remedy).toEqual([])
   })

@@ -6,6 +6,9 @@ import { afterAll, expect, it } from "vitest"
 import { findBrowser } from "../../src/browser/find-browser.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { progress } from "../support/steps.ts"
+import { suiteOption } from "../support/suite-options.ts"
+
+// Flags: --source tarball or --source git, for only one of the two.
 
 const run = promisify(execFile)
 const checkout = resolve(".")
@@ -57,10 +60,12 @@ git init --quiet && commit "Add the application"
 sed -i 's/name="body"/name="text"/' pages.js && commit "Rename a field"
 ../node_modules/.bin/immunity compare 2>&1; echo "exit code $?"`
 
-it.for([
+const sources = [
   ["tarball", packed],
   ["git", committed],
-] as const)(
+] as const
+
+it.for(sources.filter(([name]) => name === (suiteOption("source") ?? name)))(
   "installs from %s without root, and runs the demo and compare",
   async ([name, source], { skip }) => {
     const cwd = join(home, name)

@@ -7,6 +7,7 @@ export const suiteFlags = [
   "requests",
   "schemas",
   "skew-protection",
+  "source",
   "times",
   "window",
 ] as const

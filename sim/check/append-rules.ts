@@ -58,11 +58,9 @@ export class AppendRules {
       this.#before(event, stored, command !== undefined, report)
       this.#findings.log.add(event, this.#world.timeline.now)
       // A hotfix ends a queued rollout at once, without an abort.
-      if (
-        event.event.type === "rollout-cancelled" &&
-        stored.some((one) => one.event.type === "release-selected")
-      )
-        this.#findings.log.markYielded(stream, event.event.rollout)
+      const cancelled =
+        event.event.type === "rollout-cancelled" && this.#findings.log.past(stream, event.event.rollout)
+      if (cancelled && stored.some((one) => one.event.type === "release-selected")) cancelled.yielded = true
     }
     const state = this.#findings.log.state(stream)
     for (const { what, commands } of state ? standstills(state, this.#world.timeline.now) : [])

@@ -127,11 +127,6 @@ export class CommittedLog {
     }
   }
 
-  markYielded(app: string, rollout: number): void {
-    const past = this.past(app, rollout)
-    if (past) past.yielded = true
-  }
-
   /** Pauses, locks and quarantines end with the removal of their application. */
   #forget(app: string): void {
     this.paused.delete(app)

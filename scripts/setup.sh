@@ -8,7 +8,7 @@
 #                             compiler, network tools)
 #   scripts/setup.sh tests    also what the suite extended needs (Chromium, Prometheus, PostgreSQL, HAProxy, Helm,
 #                             PgBouncer, nginx, Apache, Podman, a registry, a certificate authority, Git LFS, Gitea,
-#                             Redis, MariaDB, MongoDB, Docker, PHP, restic, MinIO, OpenSSH)
+#                             Redis, MariaDB, MongoDB, Docker, Docker Compose, PHP, restic, MinIO, OpenSSH)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for the suite analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of the suite apps, Chromium and Podman
@@ -170,7 +170,8 @@ if [ "$what" = restores ]; then
   fetch_program "$PWD/node_modules/.cache/postgresql-12" postgres postgresql=12.3 postgis
   fetch_program "$PWD/node_modules/.cache/postgresql-18" postgres postgresql=18 postgis pgvector
 fi
-[ "$what" != image ] || fetch_program "${IMMUNITY_COMPOSE:-$cache/compose}" docker-compose docker-compose
+[ "$what" != tests ] && [ "$what" != image ] ||
+  fetch_program "${IMMUNITY_COMPOSE:-$cache/compose}" docker-compose docker-compose
 [ "$what" != aws ] || fetch_program "${IMMUNITY_MOTO:-$cache/moto}" moto_server moto=5.1 flask flask-cors
 [ "$what" != apps ] && [ "$what" != migrations ] ||
   fetch_program "${IMMUNITY_DJANGO:-$cache/django}" django-admin \

@@ -105,6 +105,7 @@ export async function runBuild(
     command: spec.command,
     output: spec.output,
     dockerfile: spec.dockerfile,
+    target: spec.target,
     network: spec.network,
     timeout: spec.timeout,
     priority,
@@ -125,7 +126,7 @@ export async function runBuild(
     if (packages) await cache.save(app, packages, built.digest)
     return runtime && !isImage ? { ...built, node: runtime.version } : built
   }
-  const because = `${built.because}: ${await failingLine(logFile, app)}`
+  const because = `${built.because}: ${await failingLine(logFile, { app, isImage, isBuild: true })}`
   return { kind: "failed", because: `${because}${offline(spec, because)}${unfetched(managers, because)}` }
 }
 

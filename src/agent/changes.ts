@@ -41,6 +41,7 @@ function essence({
   instances,
   groups = [],
   services = [],
+  unkeptFiles = [],
   jobs,
   backups,
   router,
@@ -62,7 +63,7 @@ function essence({
     lacksConnections,
   } of instances)
     add(app, [id, state, address, exit, differences, warnings, crashes, leaving, lacksConnections])
-  for (const one of [...groups, ...services]) add(one.app, one)
+  for (const one of [...groups, ...services, ...unkeptFiles]) add(one.app, one)
   for (const { app, id, state, outcome, queued } of jobs) add(app, [id, state, outcome, queued])
   for (const [app, { epoch, routes }] of Object.entries(router?.apps ?? {}))
     add(app, [epoch, routes, routerProblem])

@@ -5,6 +5,7 @@ import type { AgentInstance } from "../ports/agent.ts"
 import type { RunningInstance } from "../ports/compute.ts"
 import type { AgentContext } from "./agent-context.ts"
 import { Explanations } from "./diagnosis/explanations.ts"
+import { subjectOf } from "./diagnosis/remedy.ts"
 import { logFields } from "./instance-launcher.ts"
 import { allJobs } from "./job-commands.ts"
 import { LogRetention } from "./log-retention.ts"
@@ -15,6 +16,8 @@ type Status = Pick<AgentInstance, "state" | "exit" | "probe" | "misconfigured" |
 
 const checkIntervalMs = 500
 const firstCheckDelayMs = 20
+/** A worker is healthy as soon as it runs, while its entrypoint may still be writing files. */
+const workerStartUpMs = 60_000
 
 /** Watches the health, memory and logs of instances, even when no control plane is polling. */
 export class InstanceMonitor {
@@ -53,8 +56,7 @@ export class InstanceMonitor {
         id,
         state,
         exit,
-        app: appOf(id),
-        isImage: this.#context.state.spec(id)?.spec.run.fromDockerfile,
+        ...subjectOf(appOf(id), this.#context.state.spec(id)?.spec.run),
         logSize: this.#logs.endOf(id),
         isUnhealthy: this.#probes.get(id)?.health.ready !== true,
       })),
@@ -157,6 +159,10 @@ export class InstanceMonitor {
     this.#probes.set(instance.id, probe)
     this.#enforceMemoryLimit(instance, spec)
     const { ready, everReady, failure, isUnresponsive } = probe.health
+    const isWarmingUp =
+      spec.run.health.runs && this.#context.clock.now() < instance.startedAt + workerStartUpMs
+    if (everReady && !isWarmingUp && spec.run.privateLayer && !spec.run.isDisposable)
+      compute.startedUp?.(instance.id)
     return {
       state: ready ? "ready" : everReady ? "unready" : "starting",
       exit: undefined,

@@ -2,7 +2,7 @@ import { closeSync, openSync, writeSync } from "node:fs"
 import { open, stat } from "node:fs/promises"
 import type { LogChunk } from "../ports/agent.ts"
 import { diagnose } from "./diagnosis/diagnose.ts"
-import { explanationOf } from "./diagnosis/remedy.ts"
+import { explanationOf, type Subject } from "./diagnosis/remedy.ts"
 import { type Generation, generationsOf } from "./log-generations.ts"
 import { SecretMask } from "./secret-mask.ts"
 
@@ -154,9 +154,9 @@ export async function readLogEnd(path: string, mask?: SecretMask, bytes: number 
 
 export const noOutput = "no output"
 
-/** The line that names the failure, for a message about it. With `app`, a known cause adds its remedy. */
-export async function failingLine(path: string, app?: string): Promise<string> {
-  const diagnosis = diagnose(await readLogEnd(path), { knownCauses: app !== undefined })
+/** The line that names the failure, for a message about it. With `subject`, a known cause adds its remedy. */
+export async function failingLine(path: string, subject?: Subject): Promise<string> {
+  const diagnosis = diagnose(await readLogEnd(path), { knownCauses: subject !== undefined })
   if (!diagnosis) return noOutput
-  return app === undefined ? diagnosis.line : explanationOf(diagnosis, { app })
+  return subject === undefined ? diagnosis.line : explanationOf(diagnosis, subject)
 }

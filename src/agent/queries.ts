@@ -94,6 +94,7 @@ async function observe(
     readdir(join(context.dir, "data")).catch(() => []),
   ])
   const instances = [...(await monitor.describe(running)), ...(managed?.instances ?? [])]
+  const unkeptFiles = compute.unkeptFiles?.() ?? []
   const disk = statfsSync(context.dir)
   return {
     server: context.server,
@@ -102,6 +103,7 @@ async function observe(
     ...(managed && { groups: managed.groups, runsTests: compute.runsTests }),
     ...(context.services && { services: context.services.list() }),
     ...(appsWithData.length > 0 && { appsWithData }),
+    ...(unkeptFiles.length > 0 && { unkeptFiles }),
     jobs: allJobs(context),
     ...routing,
     ...(context.backups?.report && { backups: context.backups.report }),

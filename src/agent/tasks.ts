@@ -12,6 +12,7 @@ import type { Clock } from "../ports/clock.ts"
 import { type Compute, type ComputeSpec, InsufficientCapacity } from "../ports/compute.ts"
 import type { Log } from "../ports/log.ts"
 import type { Fence } from "../ports/router.ts"
+import { subjectOf } from "./diagnosis/remedy.ts"
 import { JobMask, secretsOf } from "./job-mask.ts"
 import { JobRecords, logPath, removeLog } from "./job-records.ts"
 import { failingLine, noOutput } from "./log-file.ts"
@@ -317,7 +318,8 @@ export class Tasks {
     maskedLog?.close()
     const exitCode = exit?.lost ? undefined : (exit?.code ?? (session && signalExitCode(exit?.signal)))
     const path = this.readableLog(task.id)
-    const line = path === undefined ? noOutput : await failingLine(path, task.app)
+    const subject = subjectOf(task.app, progress.request?.spec.run)
+    const line = path === undefined ? noOutput : await failingLine(path, subject)
     const reason = await masked(progress, task.failure ?? exit?.because ?? "exited with an unknown exit code")
     const because = line === noOutput ? reason : `${reason}: ${line}`
     const outcome: JobOutcome = exitCode === 0 ? { kind: "passed" } : { kind: "failed", because }

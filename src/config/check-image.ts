@@ -6,8 +6,16 @@ const engineFolders = ["/proc", "/sys", "/dev", "/run/immunity"]
 
 /** Checks the keys whose meaning depends on `build.dockerfile`. `file` has the server's pins applied. */
 export function checkImage(yaml: Yaml, file: File): void {
-  checkAbsoluteFolders(yaml, file)
+  checkImagePaths(yaml, file)
   const { build, run, regions } = file
+  if (build?.target !== undefined && (build.dockerfile === undefined || build.by === "ci"))
+    yaml.problem(
+      "C210",
+      ["build", "target"],
+      build.by === "ci"
+        ? `build.target has no effect on an image that CI builds; remove it, and pass --target ${build.target} to the build in CI`
+        : "build.target names a stage of a Dockerfile, which requires build.dockerfile; set that, or remove build.target",
+    )
   if (build?.dockerfile === undefined) return
   const port = run?.env?.PORT
   if (port !== undefined && !(/^[1-9]\d*$/.test(port) && Number(port) <= 65_535))
@@ -25,21 +33,24 @@ export function checkImage(yaml: Yaml, file: File): void {
     )
 }
 
-function checkAbsoluteFolders(yaml: Yaml, { build, run }: File): void {
+function checkImagePaths(yaml: Yaml, { build, run }: File): void {
   for (const key of ["data", "writable"] as const)
-    for (const [i, folder] of [run?.[key] ?? []].flat().entries()) {
-      if (!folder.startsWith("/")) continue
-      if (build?.dockerfile === undefined)
-        yaml.problem(
-          "C210",
-          ["run", key, i],
-          `run.${key} "${folder}" is an absolute path, which requires build.dockerfile; use a folder inside the application such as data or public/uploads`,
-        )
-      else if (isWithin(folder, engineFolders))
-        yaml.problem(
-          "C210",
-          ["run", key, i],
-          `run.${key} "${folder}" belongs to the container engine; choose another folder`,
-        )
+    for (const [i, entry] of [run?.[key] ?? []].flat().entries()) {
+      const path = typeof entry === "string" ? entry : entry.file
+      const problem =
+        build?.dockerfile === undefined
+          ? whyImageIsNeeded(path, typeof entry !== "string")
+          : isWithin(path, engineFolders) && "belongs to the container engine; choose another folder"
+      if (problem) yaml.problem("C210", ["run", key, i], `run.${key} "${path}" ${problem}`)
     }
+}
+
+function whyImageIsNeeded(path: string, isFile: boolean): string | undefined {
+  if (isFile)
+    return "is a single file, which requires build.dockerfile; make the application keep it in a folder of its own, such as data, and list that folder"
+  if (path === "/")
+    return "makes a whole image writable, which requires build.dockerfile; list the folders that the application changes, such as tmp"
+  return path.startsWith("/")
+    ? "is an absolute path, which requires build.dockerfile; use a folder inside the application such as data or public/uploads"
+    : undefined
 }

@@ -69,8 +69,9 @@ export function checkBuildRoot(yaml: Yaml, { build }: File, folder: string): voi
 
 function checkFolders(yaml: Yaml, { run: { writable = [], data = [] } = {} }: File): void {
   const contains = (outer: string, inner: string): boolean => `${inner}/`.startsWith(`${outer}/`)
+  const dataPaths = [data].flat().map((entry) => (typeof entry === "string" ? entry : entry.file))
   for (const [i, folder] of [writable].flat().entries()) {
-    const other = [data].flat().find((one) => contains(one, folder) || contains(folder, one))
+    const other = dataPaths.find((one) => contains(one, folder) || contains(folder, one))
     if (other !== undefined)
       yaml.problem(
         "C210",

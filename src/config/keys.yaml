@@ -24,6 +24,11 @@ build.dockerfile:
   about: Builds an image from this file in `build.output`, and runs it as the Dockerfile says, on any server with Docker or Podman. Not available on Kubernetes.
   see: platforms/containers.md#an-ordinary-dockerfile
   example: Dockerfile
+build.target:
+  about: The stage of `build.dockerfile` that becomes the image. Stages that it does not use are neither built nor pulled.
+  see: platforms/containers.md#the-image-build
+  otherwise: the last stage
+  example: production
 build.output:
   about: The folder that becomes the artifact.
   default: .
@@ -296,8 +301,12 @@ run.data:
   about: Folders that persist across releases. With `build.dockerfile`, a path may be absolute.
   see: deploy/data-folders.md
   example: [data, public/uploads]
+run.data[].file:
+  about: "With `build.dockerfile`, a single file among the code that persists, such as a SQLite database. It implies `writable: /`."
+  see: deploy/data-folders.md#a-file-among-the-code
+  example: /app/db.sqlite3
 run.writable:
-  about: Folders that each instance may change. They start with the artifact's content, are removed with the instance, and must not overlap `run.data`.
+  about: Folders that each instance may change. They start with the artifact's content, are removed with the instance, and must not overlap `run.data`. With `build.dockerfile`, `/` makes the whole image writable.
   see: deploy/data-folders.md#caches-and-build-output
   example: [.next/cache]
 

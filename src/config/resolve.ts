@@ -104,6 +104,7 @@ const buildOf = ({ build = {} }: File): Policy["build"] => ({
   network: build.network ?? "none",
   timeout: duration(build.timeout, "10m"),
   ...(build.dockerfile === undefined ? {} : { dockerfile: posix.normalize(build.dockerfile) }),
+  ...(build.target === undefined ? {} : { target: build.target }),
   ...(build.by ? { by: build.by } : {}),
   ...(build.env ? { env: build.env } : {}),
   ...(build.config ? { config: build.config } : {}),
@@ -118,14 +119,24 @@ const runOf = ({ start = "", run = {}, build, services }: File): Policy["run"] =
   memory: run.memory === undefined ? undefined : bytesOf(run.memory),
   ...(run.cpus === undefined ? {} : { cpus: run.cpus }),
   env: run.env ?? {},
-  ...(run.data === undefined ? {} : { data: [run.data].flat() }),
-  ...(run.writable === undefined ? {} : { writable: [run.writable].flat() }),
+  ...foldersOf(run),
   ...(run.config === undefined ? {} : { config: run.config }),
   ...servicesPolicy(services),
   ...(run.pod === undefined ? {} : { pod: run.pod }),
   // A kept worker would keep processing jobs alongside the new one.
   keep: run.keep ?? (run.health === "none" ? 0 : 1),
 })
+
+function foldersOf({ data, writable }: NonNullable<File["run"]>): Partial<Policy["run"]> {
+  const [kept, changed] = [[data ?? []].flat(), [writable ?? []].flat()]
+  const dataFiles = kept.flatMap((entry) => (typeof entry === "string" ? [] : entry.file))
+  return {
+    ...(data === undefined ? {} : { data: kept.filter((entry) => typeof entry === "string") }),
+    ...(writable === undefined ? {} : { writable: changed.filter((folder) => folder !== "/") }),
+    ...(dataFiles.length > 0 && { dataFiles }),
+    ...((dataFiles.length > 0 || changed.includes("/")) && { privateLayer: true }),
+  }
+}
 
 /** Workers receive no traffic; only the rollout uses their route. */
 const nowhere = "127.0.0.1:0"

@@ -1,5 +1,6 @@
 import { type Static, Type } from "typebox"
 import { buildRootPattern } from "../core/model/build-root.ts"
+import { dataFolder } from "../core/model/data-folder.ts"
 import { maxima } from "../core/model/maxima.ts"
 import { type SignalName, signalNames } from "../core/model/signal-table.ts"
 import { BrowserPages } from "../ports/browser-pages.ts"
@@ -58,7 +59,15 @@ const variableName = "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$"
 const variables = named(variableName, "letters, digits and _, not starting with LD_", asWritten, {
   maxProperties: 500,
 })
-const folders = Type.Union([folder, Type.Array(folder, { maxItems: 20, uniqueItems: true })])
+const folderList = { maxItems: 20, uniqueItems: true }
+const writableFolder = Type.String({
+  pattern: `^/$|${dataFolder}`,
+  description: "a folder inside the application such as tmp or .next/cache, or / with build.dockerfile",
+})
+const dataFile = Type.Object(
+  { file: Type.String({ pattern: dataFolder, description: "a file of the image such as /app/db.sqlite3" }) },
+  strict,
+)
 
 const Gate = Type.Union([
   Type.Literal("button"),
@@ -381,6 +390,12 @@ export const FileSchema = Type.Object(
               description: "a file of the project such as Dockerfile or docker/Dockerfile.production",
             }),
           ),
+          target: maybe(
+            Type.String({
+              pattern: "^[A-Za-z0-9_][\\w.-]{0,127}$",
+              description: "the name of a stage of the Dockerfile such as production",
+            }),
+          ),
           output: maybe(Type.String()),
           network: maybe(network),
           timeout: maybe(duration),
@@ -450,8 +465,8 @@ export const FileSchema = Type.Object(
           ),
           ...keptPools,
           pod: maybe(PodFields),
-          data: maybe(folders),
-          writable: maybe(folders),
+          data: maybe(Type.Union([folder, Type.Array(Type.Union([folder, dataFile]), folderList)])),
+          writable: maybe(Type.Union([writableFolder, Type.Array(writableFolder, folderList)])),
         },
         strict,
       ),

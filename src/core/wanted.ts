@@ -107,7 +107,7 @@ const builds = (app: Application): readonly Effect[] =>
     const { image, job, policy } = commit.state
     const servers = policy.regions[0]?.servers ?? []
     const server = servers.find((known) => !isLeft(app, known)) ?? servers[0] ?? "local"
-    const { command, output, timeout, dockerfile } = policy.build
+    const { command, output, timeout, dockerfile, target } = policy.build
     // Policies from earlier versions have no network setting for builds.
     const network = policy.build.network ?? "none"
     const origin = originOf(app.source.url, commit.at)
@@ -124,6 +124,7 @@ const builds = (app: Application): readonly Effect[] =>
       ...(folder && { folder }),
       ...(isHotfix(app, commit.id) && { hotfix: true }),
       ...(dockerfile === undefined ? {} : { dockerfile }),
+      ...(target === undefined ? {} : { target }),
     } as const
     const site = policy.build.static === undefined ? {} : { static: policy.build.static }
     const variables = buildVariables(policy.build, app.configuration)
@@ -148,7 +149,11 @@ function instanceEffects(app: Application, instance: Instance, place: Region): r
 }
 
 /** IMMUNITY_DRILL tells an application not to act on its own, for instance not to take jobs from a queue. */
-const runInDrill = (run: RunPolicy): RunPolicy => ({ ...run, env: { ...run.env, IMMUNITY_DRILL: "1" } })
+const runInDrill = (run: RunPolicy): RunPolicy => ({
+  ...run,
+  env: { ...run.env, IMMUNITY_DRILL: "1" },
+  ...(run.privateLayer && { isDisposable: true }),
+})
 
 /** The whole routing table, in the same form for changes, repetitions and recovery. */
 function routes(app: Application): readonly RouteSpec[] {

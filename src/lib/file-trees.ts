@@ -45,3 +45,10 @@ export async function discard(folder: string): Promise<void> {
 /** Whether a relative path is one of the folders or lies below one. */
 export const isWithin = (path: string, folders: readonly string[]): boolean =>
   folders.some((folder) => path === folder || path.startsWith(`${folder}/`))
+
+/** The folders above an absolute path, the outermost first and without `/`. */
+export const ancestors = (path: string): readonly string[] =>
+  path
+    .split("/")
+    .slice(1, -1)
+    .map((_, i, parts) => `/${parts.slice(0, i + 1).join("/")}`)

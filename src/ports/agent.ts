@@ -15,6 +15,7 @@ import type { ProtectionReport } from "../core/model/protection.ts"
 import type { ServiceFacts, ServiceSpec } from "../core/model/services.ts"
 import type { SessionRequest, SessionResponse } from "../core/model/session.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
+import type { UnkeptFiles } from "../core/model/unkept-files.ts"
 import type { GroupSpec, InstanceSpec, JobSpec, RouteSpec } from "../core/state/effects.ts"
 import type { Difference, Exit } from "../core/state/events.ts"
 import type { GroupFacts, InstanceFacts, JobOutcome } from "../core/state/input.ts"
@@ -84,6 +85,8 @@ export type Observed = {
   readonly groups?: readonly AgentGroup[] | undefined
   /** Those with data folders here, including the volumes of images; absent if there are none. */
   readonly appsWithData?: readonly AppName[] | undefined
+  /** Absent if there are none. */
+  readonly unkeptFiles?: readonly UnkeptFiles[] | undefined
   /** Absent if it cannot run services. */
   readonly services?: readonly AgentService[] | undefined
   /** Tests of a group can run as tasks. */

@@ -36,6 +36,9 @@ export type BuildSpec = BuildVariables & {
   readonly output: string
   /** See `BuildPolicy.dockerfile`. */
   readonly dockerfile?: string | undefined
+  readonly target?: string | undefined
+  /** Called with each instruction of a Dockerfile as it begins. */
+  readonly onStep?: ((step: string) => void) | undefined
   readonly network: "none" | "allowed"
   readonly timeout: Duration
   readonly priority?: JobPriority | undefined

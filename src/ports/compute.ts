@@ -4,6 +4,7 @@ import type { AppName, Digest, GroupId, InstanceId } from "../core/model/ids.ts"
 import type { RunPolicy } from "../core/model/policy.ts"
 import type { WindowSize } from "../core/model/session.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
+import type { LayerData, UnkeptFiles } from "../core/model/unkept-files.ts"
 import type { ConfigurationPayload } from "../core/state/configuration-payload.ts"
 import type { GroupSpec, InstanceSpec } from "../core/state/effects.ts"
 import type { Difference, Exit } from "../core/state/events.ts"
@@ -58,6 +59,13 @@ export type InstanceSockets = {
   readonly listeners: readonly Listener[]
 }
 
+/** What an instance has written into its private layer. */
+export type Layer = {
+  /** Apart from `data`, it has changed something that would be read-only without the layer. */
+  readonly isRewritten: boolean
+  readonly data: readonly LayerData[]
+}
+
 /** The HEALTHCHECK of an instance's image. `run` resolves with the problem, and rejects if it cannot be run. */
 export type HealthCommand = {
   readonly every: Duration
@@ -103,6 +111,12 @@ export interface Compute {
   healthCommand?(id: InstanceId): Promise<HealthCommand | undefined>
   /** Where a running instance listens, if the provider can see that. */
   listeners?(id: InstanceId): Promise<InstanceSockets | undefined>
+  /** Reads the private layer of a running or ended instance; undefined if it has none. */
+  layer?(id: InstanceId): Promise<Layer | undefined>
+  /** Notes that an instance with a private layer has finished starting: files that appear later may be users'. */
+  startedUp?(id: InstanceId): void
+  /** Files in private layers that may be users', also those that were copied from removed instances. */
+  unkeptFiles?(): readonly UnkeptFiles[]
   /** Why the log of a running instance is not being copied. */
   logProblem?(id: InstanceId): string | undefined
   /** The capacity for instances; defaults to the whole machine's. */

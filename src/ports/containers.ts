@@ -28,6 +28,33 @@ export type OrdinaryContainer = {
   readonly scratch: readonly string[]
   /** Folders that start empty, in memory, and writable for all. */
   readonly caches: readonly string[]
+  /** Present if the root file system is writable. */
+  readonly layer?: { readonly links: readonly DataLink[] } | undefined
+}
+
+/** A symbolic link that replaces a file of the image, and leads into a data folder. */
+export type DataLink = { readonly at: string; readonly to: string }
+
+/** An entry of the engine's list of changes, which includes the folders above each change. */
+export type FileChange = Pick<Difference, "path" | "what">
+
+/** `other`: a socket, a pipe or a device. */
+export type FileFacts = {
+  readonly kind: "folder" | "link" | "file" | "sqlite" | "other"
+  readonly bytes: number
+  readonly modifiedAt: Instant
+}
+
+/** The files of a container, which may have ended. */
+export type ContainerFiles = {
+  /** Takes seconds with a large image. */
+  readonly changes: () => Promise<readonly FileChange[]>
+  readonly factsOf: (path: string) => Promise<FileFacts | undefined>
+  /**
+   * Copies a file into the folder `into`, or the content of a folder. Returns the bytes that were read, and throws
+   * when they exceed `maxBytes`.
+   */
+  readonly copy: (path: string, into: string, maxBytes: number) => Promise<number>
 }
 
 /** Every option that a container can have. Other mounts, privileges and networks are left out on purpose. */
@@ -100,6 +127,10 @@ export type ImageSpec = {
   readonly context: string
   /** The Dockerfile's path in that folder, if it has another name. */
   readonly dockerfile?: string | undefined
+  /** The stage that becomes the image; absent: the last one. */
+  readonly target?: string | undefined
+  /** Called with each instruction as it begins. */
+  readonly onStep?: ((step: string) => void) | undefined
   /** Absent for a base image, which belongs to no commit. */
   readonly commit: CommitId | undefined
   readonly origin?: Origin | undefined
@@ -140,11 +171,14 @@ export type ImageSettings = Pick<Image, "volumes" | "workingFolder"> & {
 
 export type PathKind = "folder" | "link" | "program" | "file"
 
-/** Both functions resolve with undefined for a path that the image lacks. */
+/** `kindOf` and `read` resolve with undefined for a path that the image lacks. */
 export type ImageContents = {
   readonly settings: ImageSettings
   readonly kindOf: (path: string) => Promise<PathKind | undefined>
   readonly read: (path: string) => Promise<string | undefined>
+  /** The names of the first few hundred files at any depth of a folder. */
+  readonly namesIn: (folder: string) => Promise<readonly string[]>
+  readonly copy: ContainerFiles["copy"]
 }
 
 /** `output`: the end of stdout and stderr. */
@@ -182,6 +216,7 @@ export interface Containers {
   list(signal: AbortSignal): Promise<readonly Container[]>
   /** Drift from the spec and the image; entries that start with a slash are paths. */
   differences(id: string, spec: ContainerSpec, signal: AbortSignal): Promise<readonly Difference[]>
+  files(id: string, signal: AbortSignal): Promise<ContainerFiles>
   /** Writes the output from its beginning, as it comes, until the container ends. */
   output(id: string, write: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<void>
   /** Undefined when there is no image with this digest. */

@@ -83,6 +83,9 @@ const ImageRun = Type.Object(
     start: Type.Union([command, Type.Literal("")]),
     data: Type.Optional(folders),
     writable: Type.Optional(folders),
+    dataFiles: Type.Optional(folders),
+    privateLayer: Type.Optional(Type.Literal(true)),
+    isDisposable: Type.Optional(Type.Literal(true)),
   },
   only,
 )
@@ -229,6 +232,7 @@ const Job = Type.Union([
     output: text,
     network: Type.Union([Type.Literal("none"), Type.Literal("allowed")]),
     dockerfile: Type.Optional(text),
+    target: Type.Optional(text),
     static: Type.Optional(text),
     hotfix: Type.Optional(Type.Boolean()),
     ...jobVariables,

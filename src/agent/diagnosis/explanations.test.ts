@@ -5,7 +5,9 @@ import type { Listener } from "../../ports/compute.ts"
 import { systemClock } from "../../providers/clock/system.ts"
 import { testFolder } from "../../testing/folders.ts"
 import { SecretMask } from "../secret-mask.ts"
+import { diagnose } from "./diagnose.ts"
 import { type Explained, Explanations } from "./explanations.ts"
+import { explanationOf } from "./remedy.ts"
 
 const id = "shop-production-r1-1"
 const release = `/var/lib/immunity/agent/run/${id}/app`
@@ -118,4 +120,35 @@ it("warns when a healthy instance cannot write into its release or rejects a hos
     "If shop.example.com is",
   )
   expect(await warnings("Invalid HTTP_HOST header: '10.0.0.1:80'.\nGET /admin: permission denied\n")).toBe("")
+})
+
+it.each([
+  ["PHP Warning:  mkdir(): Permission denied in /app/index.php on line 3", "run.data"],
+  [
+    "file_put_contents(/var/www/html/data/a.json): Failed to open stream: Permission denied",
+    "[/var/www/html/data]",
+  ],
+  ["sqlite3.OperationalError: unable to open database file", "{ file: PATH }"],
+  ["sed: couldn't open temporary file /etc/nginx/sed0: Read-only file system", "run: { writable: / }"],
+  ["Error: EROFS: read-only file system, open '/app/dist/config.js'", "run: { writable: / }"],
+  ["Error: EROFS: read-only file system, mkdir '/app/dist/data'", "run: { data: [/app/dist/data] }"],
+  ["Error: EROFS: read-only file system, open '/app/shop.db'", "run: { data: [{ file: /app/shop.db }] }"],
+])("warns when a healthy image logs %s", async (line, remedy) => {
+  expect((await explained({ isImage: true }, `${line}\n`)).warningsOf(id).join()).toContain(remedy)
+})
+
+it("does not offer a private layer to an instance that has one", async () => {
+  const explanations = await explained(
+    { isImage: true, hasPrivateLayer: true },
+    "mkdir(): Permission denied\n",
+  )
+  expect(explanations.warningsOf(id).join()).toContain("give it to that user with chown")
+})
+
+it.each([
+  ["Error: EACCES: permission denied, mkdir 'web/node_modules'", false],
+  ["error: unknown option '--frozen'", true],
+])("gives a failed build no advice about instances: %s", (line, isImage) => {
+  const diagnosis = diagnose(line)
+  expect(diagnosis && explanationOf(diagnosis, { app: "shop", isImage, isBuild: true })).toBe(line)
 })

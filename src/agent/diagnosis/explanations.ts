@@ -42,7 +42,8 @@ const rereadAfterMs: Readonly<Record<InstanceHealth, number>> = {
 const maxHealthyReads = 4
 
 /** Spares the logs of healthy instances the search for every cause. */
-const mayAffectRequests = /denied|read-?only|HTTP_HOST|blocked host|not allowed/i
+const mayAffectRequests =
+  /denied|read-?only|not writ|unable to open database|CANTOPEN|HTTP_HOST|blocked host|not allowed/i
 
 const healthOf = ({ state, isUnhealthy }: Explained): InstanceHealth =>
   state === "ended" ? "ended" : isUnhealthy ? "unhealthy" : "healthy"
@@ -119,7 +120,7 @@ export class Explanations {
   }
 
   async #explain(
-    { id, app, isImage, exit }: Explained,
+    { id, app, isImage, hasPrivateLayer, exit }: Explained,
     health: InstanceHealth,
   ): Promise<Explanation | undefined> {
     if (health === "ended" && !isFailure(exit)) return undefined
@@ -129,7 +130,7 @@ export class Explanations {
     const diagnosis = diagnosisIn[health](await this.#logOf(id))
     return (
       diagnosis && {
-        text: explanationOf(diagnosis, { app, isImage }),
+        text: explanationOf(diagnosis, { app, isImage, hasPrivateLayer }),
         hasRemedy: diagnosis.cause !== undefined,
         cause: diagnosis.cause,
       }
@@ -151,8 +152,10 @@ const diagnosisIn: Readonly<Record<InstanceHealth, (log: string) => Diagnosis | 
 
 const isFailure = (exit: Exit | undefined): boolean => exit !== undefined && exit.code !== 0 && !exit.lost
 
+/** Without a path in the release, "permission denied" may also concern a read, or a user of the application. */
+const refusedWrite =
+  /EROFS|read-only file system|readonly database|unable to open database file|SQLITE_CANTOPEN|is not writ|\b(mkdir|file_put_contents|move_uploaded_file|touch|rename|copy|tempnam)\(|\bmkdir\b|cannot create/i
+
 const affectsRequests = ({ cause, line }: Diagnosis): boolean =>
-  (cause?.kind === "read-only" &&
-    cause.path !== undefined &&
-    (!cause.path.startsWith("/") || /EROFS|read-only/i.test(line))) ||
+  (cause?.kind === "read-only" && (cause.path?.startsWith("/") === false || refusedWrite.test(line))) ||
   (cause?.kind === "rejected-host" && cause.host !== undefined && !isAddress(cause.host))

@@ -1,5 +1,4 @@
-const disposable = /^\.?_*(te?mp|.*caches?_*|logs?|pids?|run|sockets?|sessions?|work|compiled)$/i
-const persistent = /^\.?(data|databases?|db|uploads?|storage|media|files|attachments|instance|var|state)$/i
+import { disposableFolder, persistentFolder } from "../../lib/path-names.ts"
 
 export type FolderKind = "data" | "writable"
 
@@ -7,8 +6,8 @@ export type FolderKind = "data" | "writable"
 export function folderByName(
   folders: readonly string[],
 ): { readonly folder: string; readonly kind: FolderKind } | undefined {
-  const cache = folders.findIndex((name) => disposable.test(name))
-  const at = cache >= 0 ? cache : folders.findIndex((name) => persistent.test(name))
+  const cache = folders.findIndex((name) => disposableFolder.test(name))
+  const at = cache >= 0 ? cache : folders.findIndex((name) => persistentFolder.test(name))
   return at < 0
     ? undefined
     : { folder: folders.slice(0, at + 1).join("/"), kind: cache >= 0 ? "writable" : "data" }

@@ -1,19 +1,38 @@
+import type { RunPolicy } from "../../core/model/policy.ts"
 import { unreachable } from "../../core/model/unreachable.ts"
+import { databaseFile } from "../../lib/path-names.ts"
 import type { InstanceSockets } from "../../ports/compute.ts"
 import type { Cause, Diagnosis } from "./diagnose.ts"
 import { folderByName } from "./folder-kinds.ts"
 
-/** The application that a remedy is for. `isImage`: it is built from its own Dockerfile. */
-export type Subject = { readonly app: string; readonly isImage?: boolean | undefined }
+/** The application that a remedy is for. */
+export type Subject = {
+  readonly app: string
+  /** It is built from its own Dockerfile. */
+  readonly isImage?: boolean | undefined
+  readonly hasPrivateLayer?: boolean | undefined
+  /** The log is that of its build. */
+  readonly isBuild?: boolean | undefined
+}
+
+export const subjectOf = (app: string, run: RunPolicy | undefined): Subject => ({
+  app,
+  isImage: run?.fromDockerfile,
+  hasPrivateLayer: run?.privateLayer,
+})
 
 /** A log line and, if its cause is known, the change to make. */
 export const explanationOf = ({ line, cause }: Diagnosis, subject: Subject): string =>
-  cause ? `${line.replace(/\.$/, "")}. ${remedyFor(cause, subject)}` : line
+  cause && hasRemedy(cause, subject) ? `${line.replace(/\.$/, "")}. ${remedyFor(cause, subject)}` : line
 
-function remedyFor(cause: Cause, { app, isImage }: Subject): string {
+/** The keys that the remedies name have no effect on the steps of a Dockerfile, and a build is not read-only. */
+const hasRemedy = ({ kind }: Cause, { isBuild, isImage }: Subject): boolean =>
+  !isBuild || (!isImage && kind !== "read-only")
+
+function remedyFor(cause: Cause, { app, isImage, hasPrivateLayer }: Subject): string {
   switch (cause.kind) {
     case "read-only":
-      return readOnlyRemedy(cause, isImage)
+      return isImage ? imageWriteRemedy(cause, hasPrivateLayer) : readOnlyRemedy(cause)
     case "missing-variable":
       return `${cause.name} is not set. Set it with: ${setVariableCommand(app, cause.name)} (run.config: env passes it as a variable; a build also needs it in build.config)`
     case "missing-program":
@@ -61,10 +80,29 @@ type ReadOnly = Extract<Cause, { kind: "read-only" }>
 const buildOutput =
   /^(?!.*(cache|upload))(.*\/)?(node_modules(\/|$)|(dist|build)(\/|$)|package-lock\.json$|[^/]+\.([cm]?[jt]sx?|mjs|tsbuildinfo)$)/i
 
-function readOnlyRemedy(cause: ReadOnly, isImage: boolean | undefined): string {
+function imageWriteRemedy({ path, isFolder }: ReadOnly, hasPrivateLayer: boolean | undefined): string {
+  const folders = path?.split("/").slice(0, isFolder ? undefined : -1) ?? []
+  // The name of /var says nothing about the folders in it.
+  const start = path?.startsWith("/var/") ? "/var/" : ""
+  const named = path?.startsWith("../") ? undefined : folderByName(folders.slice(start ? 2 : 0))
+  const isCode = !isFolder && /node_modules\/|\.([cm]?[jt]sx?|py|rb)$/.test(path ?? "")
+  const key =
+    named && (named.kind === "writable" || !isCode)
+      ? `${named.kind}: [${start}${named.folder}]`
+      : databaseFile.test(path ?? "") && `data: [{ file: ${path} }]`
+  const problem = hasPrivateLayer ? "The image's user may not write there" : "A release is read-only"
+  if (key) return `${problem}; add to immunity.yaml: run: { ${key} }`
+  const kept =
+    "If it writes users' files or a database, list their folder or { file: PATH } in run.data instead"
+  return hasPrivateLayer
+    ? `${problem}; create the folder in the Dockerfile and give it to that user with chown. ${kept}`
+    : `${problem}; to let each instance change its own copy of the image, add to immunity.yaml: run: { writable: / }. ${kept}`
+}
+
+function readOnlyRemedy(cause: ReadOnly): string {
   if (buildOutput.test(cause.path ?? ""))
-    return `A release is read-only, and ${cause.path} is a package or build output; move the step that writes it to ${isImage ? "the Dockerfile" : "build.command"}`
-  const found = folderToAdd(cause, isImage)
+    return `A release is read-only, and ${cause.path} is a package or build output; move the step that writes it to build.command`
+  const found = folderToAdd(cause, false)
   if (found) return `A release is read-only; add to immunity.yaml: run: { ${found.kind}: [${found.folder}] }`
   return cause.path === undefined
     ? "A release is read-only; add the folder that it writes to run.data (kept) or run.writable (discarded) in immunity.yaml"

@@ -43,6 +43,8 @@ export type Subject =
   // Data. `entries` would accept its gaps; there are none while an earlier gap has not been checked again.
   | { readonly kind: "protection-missing"; readonly region: RegionName; readonly entries: readonly string[] }
   | { readonly kind: "backup-failing" }
+  // Users' files in the private layer of an instance. `advice` is for users only, like the message.
+  | { readonly kind: "files-unkept"; readonly advice: string }
   // Analysis
   | { readonly kind: "analysis-slowed" }
   | { readonly kind: "counters-unreadable" }
@@ -141,6 +143,8 @@ export function labelOf(subject: Subject): string {
       return `protection ${subject.region}`
     case "backup-failing":
       return "backup"
+    case "files-unkept":
+      return "unkept files"
     case "analysis-slowed":
       return "pace"
     case "counters-unreadable":

@@ -133,6 +133,8 @@ export type BuildPolicy = {
   readonly timeout: Duration
   /** The path of an ordinary Dockerfile within `output`. The artifact is an image on any kind of server. */
   readonly dockerfile?: string | undefined
+  /** The stage of that Dockerfile that becomes the image; absent: the last one. */
+  readonly target?: string | undefined
   /** CI builds the images, and a commit waits until its image is named. Absent: it is built here. */
   readonly by?: "ci" | undefined
   readonly env?: Readonly<Record<string, string>> | undefined
@@ -185,6 +187,12 @@ export type RunPolicy = {
   readonly data?: readonly string[] | undefined
   /** Folders that each instance may change in its own copy of the artifact, such as a cache. */
   readonly writable?: readonly string[] | undefined
+  /** Single files of an image that outlive its instances. They need `privateLayer`. */
+  readonly dataFiles?: readonly string[] | undefined
+  /** An instance may change any file of its image, in a layer that is removed with it. */
+  readonly privateLayer?: true | undefined
+  /** No user's files can be in the private layer, so it is neither watched nor copied before its removal. */
+  readonly isDisposable?: true | undefined
   /** `env`: configuration and secrets are also passed as environment variables. */
   readonly config?: "env" | undefined
   /** In the spec of an instance, only those that no external address replaces. Older agents reject it. */

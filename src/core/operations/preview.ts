@@ -45,7 +45,7 @@ export function previewPolicy(policy: Policy, app: string, { of }: Preview): Pol
         ]
       : [],
     metrics: [],
-    run: { ...policy.run, keep: 0 },
+    run: { ...policy.run, keep: 0, ...(policy.run.privateLayer && { isDisposable: true }) },
     rollback: { ...policy.rollback, irreversible: [] },
     lock: { ...policy.lock, on: [] },
     freeze: [],

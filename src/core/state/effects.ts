@@ -107,6 +107,7 @@ export type JobSpec = {
       readonly network: "none" | "allowed"
       /** See `BuildPolicy.dockerfile`. */
       readonly dockerfile?: string | undefined
+      readonly target?: string | undefined
       /** Goes first in its server's queue. */
       readonly hotfix?: boolean | undefined
       /** See `BuildPolicy.static`. */

@@ -98,6 +98,7 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
     case "sticky-address-shared":
     case "protection-missing":
     case "backup-failing":
+    case "files-unkept":
     case "job-queued":
     case "instance-starting":
     case "analysis-slowed":

@@ -22,6 +22,7 @@ import { heldByService, otherServicesDown, productionServicesDown } from "./serv
 import { checkingRestore, replacingData, uncertainData } from "./snapshots.ts"
 import { suspicions } from "./suspicions.ts"
 import * as traffic from "./traffic.ts"
+import { unkeptFiles } from "./unkept-files.ts"
 
 /** The state of an application, as the CLI, the dashboard and notifications show it. */
 export type Status = StateName & {
@@ -81,6 +82,7 @@ const ranking: readonly Rule[] = [
   named("Inconclusive", "wait", commits.inconclusive, stoppedRelease),
   named("Blocked", "wait", commits.quarantined, stoppedRelease),
   named("Schedule failed", "wait", failedSchedules, { topic: "hold" }),
+  named("Data at risk", "wait", unkeptFiles),
   named("Degraded", "wait", failingProbes, "prolongs-outage"),
   named("Degraded", "wait", commits.sourceUnreadable),
   named("Degraded", "wait", problems.remaining),

@@ -1,5 +1,7 @@
 import { expect, it } from "vitest"
+import type { UnkeptFiles } from "../../core/model/unkept-files.ts"
 import type { RouteSpec } from "../../core/state/effects.ts"
+import { reviewAlerts } from "../../core/status/alerts.ts"
 import { statusOf } from "../../core/status/status.ts"
 import type { Observed } from "../../ports/agent.ts"
 import { oneRegion, served } from "../../testing/core-scenarios.ts"
@@ -48,4 +50,27 @@ it("does not call a view uneventful if time alone would give it a condition", ()
     } as unknown as Partial<Observed>)
   expect(isUneventful(state, viewOf("ready"))).toBe(true)
   expect(isUneventful(state, viewOf("starting"))).toBe(false)
+})
+
+it("asks for action and raises an alert while users' files are in a private layer, or in a copy of one", () => {
+  const { state: app, now: at } = served()
+  const set = new ConditionSet()
+  const statusWith = (...unkeptFiles: readonly UnkeptFiles[]) => {
+    recordServerConditions(set, app, clusterWith({ unkeptFiles }), new Map())
+    return statusOf({ app, at, conditions: set.all })
+  }
+  const paths = ["/app/shop.db", "/app/pages/my page.md"].map((path) => ({ path, isFile: true }))
+  const report = { app: "papi", instance: "papi-prod-1", paths }
+
+  expect(statusWith(report)).toMatchObject({
+    name: "Data at risk",
+    sentence: expect.stringContaining("papi-prod-1 wrote to /app/shop.db"),
+    action: expect.stringContaining("run: { data: [{ file: /app/shop.db }, /app/pages] }"),
+  })
+  const { presences } = reviewAlerts({ app, conditions: set.all, at }, new Map())
+  expect(reviewAlerts({ app, conditions: set.all, at: at + 60_000 }, presences).changes).toMatchObject([
+    { event: { type: "alert-raised" }, because: expect.stringContaining("/app/shop.db") },
+  ])
+  expect(statusWith({ ...report, copy: { folder: "/copy" } }).action).toContain("/copy on server local")
+  expect(statusWith({ ...report, app: "shop" }).name).toBe("Healthy")
 })

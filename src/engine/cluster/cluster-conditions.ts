@@ -8,6 +8,7 @@ import { poolName, routeName } from "../../core/state/input.ts"
 import { placesOf, poolOf, stableIn } from "../../core/state/places.ts"
 import { regionPolicy } from "../../core/state/rollout.ts"
 import { backupProblem, onServer } from "../../core/status/backups.ts"
+import { unkeptFilesCondition } from "../../core/status/unkept-files.ts"
 import type { Agent } from "../../ports/agent.ts"
 import type { ConditionSet } from "../condition-set.ts"
 import { type ClusterView, certificateProblemsIn } from "./cluster-view.ts"
@@ -42,6 +43,17 @@ export function recordServerConditions(
   conditions.set({ kind: "sessions-ignored" }, ignoredSessions(state, cluster))
   if (cluster.servers.has(backupServer))
     conditions.set({ kind: "backup-failing" }, failedBackup(state, cluster))
+  const unkept = unkeptFilesCondition(
+    [...cluster.servers.values()].flatMap(({ server, unkeptFiles = [] }) =>
+      unkeptFiles.filter(({ app }) => app === state.app).map((report) => ({ ...report, server })),
+    ),
+  )
+  if (unkept) conditions.add(unkept)
+  // A server that does not respond may still have such files.
+  else if (
+    Object.keys(cluster.problems).every((server) => cluster.servers.has(server) || !usesServer(state, server))
+  )
+    conditions.clearWhere(({ kind }) => kind === "files-unkept")
 }
 
 function failedBackup(state: Application, { servers }: ClusterView): string | undefined {

@@ -9,7 +9,7 @@ import { containerProviders } from "../../installation/container-providers.ts"
 import { toolPath } from "../../installation/folders.ts"
 import { localProviders } from "../../installation/local-providers.ts"
 import { errorText } from "../../lib/error-text.ts"
-import type { Compute } from "../../ports/compute.ts"
+import type { Compute, Listener } from "../../ports/compute.ts"
 import type { ContainerSpec } from "../../ports/containers.ts"
 import type { SharedNetwork } from "../../providers/containers/allowlist.ts"
 import { type ServiceName, services } from "../../services/engines.ts"
@@ -285,7 +285,16 @@ class Environment {
     }
     const artifacts = artifactFolder(join(dir, "artifacts"))
     const { compute } = await containerProviders({ dir, artifacts, path: toolPath(), socket, networkOf })
-    return this.#withEntrances(compute, (id) => gateways.get(id))
+    const routes = routesTo(declared, true)
+    return {
+      ...this.#withEntrances(compute, (id) => gateways.get(id)),
+      // A user other than root cannot tell the gateway's sockets from the container's.
+      async listeners(id) {
+        const sockets = await compute.listeners?.(id)
+        const isOwn = ({ port }: Listener) => port === sockets?.port || !routes.some(({ at }) => at === port)
+        return sockets && { ...sockets, listeners: sockets.listeners.filter(isOwn) }
+      },
+    }
   }
 
   /** Starts a container with only loopback, in which a function of the gateway runs. */
@@ -317,6 +326,7 @@ class Environment {
       forget: (id) => compute.forget(id),
       healthCommand: async (id) => compute.healthCommand?.(id),
       listeners: async (id) => compute.listeners?.(id),
+      layer: async (id) => compute.layer?.(id),
       list: async (signal) =>
         Promise.all(
           (await compute.list(signal)).map(async (instance) => {

@@ -121,9 +121,13 @@ async function image(
       `there is no ${dockerfile ?? "Dockerfile"} in ${containerSpec.output} at this commit; add one, or correct ${dockerfile === undefined ? "build.output" : "build.dockerfile"}`,
     )
   const tree = await parts.artifacts.add(output)
-  const { commit, origin, network, priority, variables, secrets } = containerSpec
+  const { commit, origin, network, priority, variables, secrets, target, onStep } = containerSpec
   const spec = { context: output, dockerfile, commit, origin, network, priority, variables, secrets }
-  const digest = await containers.build({ ...spec, loginFor: parts.registry?.loginForBase }, log, signal)
+  const digest = await containers.build(
+    { ...spec, target, onStep, loginFor: parts.registry?.loginForBase },
+    log,
+    signal,
+  )
   const built = await containers.image(digest, signal)
   if (!built) return failed(`the container engine cannot find ${digest} after building it`)
   const objection = objectionToVolumes(containerSpec, built.volumes)

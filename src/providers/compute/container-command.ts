@@ -11,6 +11,24 @@ export function wordsOf(command: string, port: number = portInside): readonly st
   return isPlain ? expanded.trim().split(/\s+/) : ["sh", "-c", execLast(command)]
 }
 
+const literalWord = /[ \t]*((?:[\w@%+=:,./-]|'[^']*'|\\'|\$PORT\b|\$\{PORT(?::?-\d+)?\})+)(?=[ \t]|\s*$)/gy
+
+/**
+ * The plain and single-quoted words with which a command begins, without their quotes. `isWhole`: they are all of it,
+ * so it needs no shell.
+ */
+export function literalWordsOf(
+  command: string,
+  port: number,
+): { readonly words: readonly string[]; readonly isWhole: boolean } {
+  const matches = [...command.trim().matchAll(literalWord)]
+  const words = matches.map(([, word = ""]) =>
+    word.replaceAll(/'([^']*)'|\\(')|\$\{[^}]*\}|\$PORT/g, (_, quoted, quote) => quoted ?? quote ?? port),
+  )
+  const isAll = matches.map(([text]) => text).join("") === command.trim()
+  return { words, isWhole: isAll && words.length > 0 && !builtin.test(command) && !/^\s*\w+=/.test(command) }
+}
+
 /** A shell as process 1 ignores SIGTERM, so the last program of a simple command list replaces it. */
 export function execLast(command: string): string {
   if (/\$\(|`|\btrap\b/.test(command)) return command

@@ -7,7 +7,7 @@ import type { Containers } from "../../ports/containers.ts"
 /** How long the last output of an ended instance may take, in ms. */
 const longestOutput = 3_000
 
-type Copying = { readonly ending: AbortController; readonly done: Promise<void> }
+type Copying = { readonly ending: AbortController; readonly done: Promise<void>; readonly since: number }
 
 /**
  * Copies containers' output to files. The engine keeps all of it, so a new agent writes the files again; the
@@ -16,9 +16,11 @@ type Copying = { readonly ending: AbortController; readonly done: Promise<void> 
 export class ContainerLogs {
   readonly #folder: string
   readonly #containers: Pick<Containers, "output">
+  readonly #clock: Clock
   readonly #followed = new Map<string, Copying>()
 
-  constructor(dir: string, containers: Pick<Containers, "output">) {
+  constructor(dir: string, containers: Pick<Containers, "output">, clock: Clock) {
+    this.#clock = clock
     this.#folder = join(dir, "logs")
     this.#containers = containers
   }
@@ -30,13 +32,24 @@ export class ContainerLogs {
     const done = this.#copy(instance, container, ending.signal).catch(
       () => void this.#followed.delete(instance),
     )
-    this.#followed.set(instance, { ending, done })
+    this.#followed.set(instance, { ending, done, since: this.#clock.mono() })
   }
 
   /** Resolves when the output of an ended instance is copied, its stream broke, or the wait timed out. */
-  async copied(instance: string, clock: Clock): Promise<void> {
+  copied(instance: string): Promise<void> {
+    return this.#wait(instance, longestOutput)
+  }
+
+  /** Like `copied`, but it waits only for a copy that has just begun, as for a container that exited at once. */
+  async caughtUp(instance: string): Promise<void> {
+    const since = this.#followed.get(instance)?.since ?? Number.NEGATIVE_INFINITY
+    const left = since + longestOutput - this.#clock.mono()
+    if (left > 0) await this.#wait(instance, left)
+  }
+
+  async #wait(instance: string, duration: number): Promise<void> {
     const waiting = new AbortController()
-    await Promise.race([this.#followed.get(instance)?.done, clock.sleep(longestOutput, waiting.signal)])
+    await Promise.race([this.#followed.get(instance)?.done, this.#clock.sleep(duration, waiting.signal)])
     waiting.abort()
   }
 

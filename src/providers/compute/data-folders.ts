@@ -5,7 +5,7 @@ import { setTimeout } from "node:timers/promises"
 import type { AppName, RegionName } from "../../core/model/ids.ts"
 import { discard, isWithin } from "../../lib/file-trees.ts"
 import { SerialQueue } from "../../lib/serial-queue.ts"
-import { containerUid, type DataVolume } from "../../ports/containers.ts"
+import { containerUid, type DataLink, type DataVolume } from "../../ports/containers.ts"
 import { claimAccount } from "./account-claims.ts"
 import { type Repair, repairTree } from "./data-ownership.ts"
 import { hiddenOutput, recordSeed, shipsFiles } from "./hidden-output.ts"
@@ -28,6 +28,8 @@ type ImageFiles = {
   readonly workingFolder: string
   /** For an ordinary image: its user, and the folders that only VOLUME names. */
   readonly ordinary?: { readonly uid: number | undefined; readonly volumes: readonly string[] } | undefined
+  /** Each data file gets a folder of its own. `seed` copies the image's file, if any, into a new folder. */
+  readonly files?: readonly (DataLink & { readonly seed: (into: string) => Promise<unknown> })[] | undefined
   readonly copyOut: (at: string, into: string) => Promise<unknown>
 }
 
@@ -37,7 +39,13 @@ type Writers =
   | { readonly containerUser: number; readonly isOrdinary: boolean }
 
 /** `folder` as it was written, `kept` on this machine, and `at` in the container. */
-type Place = { readonly folder: string; readonly kept: string; readonly at: string }
+type Place = {
+  readonly folder: string
+  readonly kept: string
+  readonly at: string
+  /** For the folder of a data file. */
+  readonly seed?: (into: string) => Promise<unknown>
+}
 
 /**
  * An application's folders that outlive its instances; all instances of a region on this server share them,
@@ -77,7 +85,7 @@ export class DataFolders {
       const group = hasGroups ? await this.#groupOf(home) : undefined
       const warnings: string[] = []
       for (const [at, folder] of folders.entries()) {
-        const kept = join(home, nameOf(folder))
+        const kept = join(home, dataFolderName(folder))
         // The folder around it is a link by now, and holds it.
         const isNested = isWithin(folder, folders.slice(0, at))
         if (!isNested) {
@@ -106,9 +114,17 @@ export class DataFolders {
   ): Promise<{ readonly mounts: readonly DataVolume[]; readonly warnings: readonly string[] }> {
     return this.#queue.run(async () => {
       const home = join(this.#root, app, region)
+      const places = await Promise.all([
+        ...folders.map((folder) => placeOf(folder, home, image)),
+        ...(image.files ?? []).map(({ at, to, seed }) => ({
+          folder: at,
+          kept: join(home, dataFolderName(at)),
+          at: posix.dirname(to),
+          seed,
+        })),
+      ])
       // An application with a folder here counts as having data to back up.
-      await mkdir(folders.length > 0 ? home : this.#root, { recursive: true, mode: 0o711 })
-      const places = await Promise.all(folders.map((folder) => placeOf(folder, home, image)))
+      await mkdir(places.length > 0 ? home : this.#root, { recursive: true, mode: 0o711 })
       const writers = writersOf(image)
       // Checked first, because processes that still use a folder need to traverse `home`.
       for (const { kept } of places) {
@@ -130,7 +146,9 @@ export class DataFolders {
   }
 
   /** Creates a missing data folder from the image, and notes which files of a new image it hides. */
-  async #fill({ folder, kept, at }: Place, image: ImageFiles): Promise<void> {
+  async #fill({ folder, kept, at, seed }: Place, image: ImageFiles): Promise<void> {
+    // A database that the Dockerfile creates differs in every image, which is no reason for a warning.
+    if (seed) return keep(kept, writersOf(image), seed)
     const copyOut = async (into: string): Promise<void> => {
       await image.copyOut(at, into)
       const isImplicit = image.ordinary?.volumes.includes(folder) && isWithin(image.workingFolder, [at])
@@ -258,12 +276,13 @@ async function placeOf(
   const at = posix.resolve("/", workingFolder, folder)
   const relative = posix.relative(workingFolder, at)
   const spellings = ordinary ? [folder, at, ...(/^(\.\.|$)/.test(relative) ? [] : [relative])] : [folder]
-  for (const kept of spellings.map((spelling) => join(home, nameOf(spelling))))
+  for (const kept of spellings.map((spelling) => join(home, dataFolderName(spelling))))
     if (await isThere(kept)) return { folder, kept, at }
-  return { folder, kept: join(home, nameOf(folder)), at }
+  return { folder, kept: join(home, dataFolderName(folder)), at }
 }
 
-const nameOf = (folder: string): string => folder.replaceAll("/", "__").replaceAll(/[^\w.-]/g, "-")
+export const dataFolderName = (folder: string): string =>
+  folder.replaceAll("/", "__").replaceAll(/[^\w.-]/g, "-")
 
 /** Creates a data folder with `ship`'s content where it is missing, completely or not at all. */
 async function keep(

@@ -3,6 +3,7 @@ import { closeSync, lstatSync, openSync, readdirSync, readFileSync, readlinkSync
 import { join } from "node:path"
 import { pids } from "../../lib/process-table.ts"
 import type { Listener } from "../../ports/compute.ts"
+import type { Container } from "../../ports/containers.ts"
 import { livingAt } from "./proc.ts"
 
 /** Folders that any user can write to; all others are closed to an instance's user. */
@@ -94,11 +95,22 @@ export function listenersOf(processes: readonly number[]): readonly Listener[] {
     .map(listenerOf)
 }
 
-/** All listeners in the network namespace of a container's process, except Docker's DNS server. */
-export const listenersInNamespaceOf = (pid: number): readonly Listener[] =>
-  socketsIn(`/proc/${pid}/net`)
+/**
+ * Where a container's `processes` listen; undefined if it runs on another machine. Only root can tell whose a socket
+ * is, so other users get all those of its network, except Docker's DNS server.
+ */
+export function listenersOfContainer(
+  { id, pid }: Pick<Container, "id" | "pid">,
+  processes: readonly number[],
+): readonly Listener[] | undefined {
+  if (processes.length > 0 && process.getuid?.() === 0) return listenersOf(processes)
+  const isHere =
+    processes.length > 0 || quietly(() => readFileSync(`/proc/${pid}/cgroup`, "utf8"))?.includes(id)
+  if (!isHere) return undefined
+  return socketsIn(`/proc/${pid}/net`)
     .map(listenerOf)
     .filter(({ host }) => host !== "127.0.0.11")
+}
 
 function listenerOf({ address, isLoopback }: Socket): Listener {
   const [host = "", port] = address.split(":")

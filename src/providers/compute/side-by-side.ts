@@ -3,6 +3,7 @@ import { readJson, writeAtomically } from "../../lib/atomic-file.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Compute, RunningInstance } from "../../ports/compute.ts"
 import { ContainerSpecs } from "./docker/container-specs.ts"
+import { RescuedFiles } from "./docker/rescued-files.ts"
 
 export type SideBySideParts = {
   /** The folder that both providers were given. */
@@ -70,6 +71,9 @@ export function sideBySide({ dir, processes, containers: open }: SideBySideParts
     ],
     configurationOf: async (id) => (await ownerOf(id)).configurationOf?.(id),
     healthCommand: async (id) => (await ownerOf(id)).healthCommand?.(id),
+    layer: async (id) => (await ownerOf(id)).layer?.(id),
+    startedUp: (id) => opened?.startedUp?.(id),
+    unkeptFiles: () => opened?.unkeptFiles?.() ?? new RescuedFiles(dir).list(),
     listeners: async (id) => (await ownerOf(id)).listeners?.(id),
   }
 }

@@ -53,6 +53,17 @@ const SpecSchema = Type.Object(
           isRoot: Type.Boolean(),
           scratch: Type.Array(mountPoint, { maxItems: 60 }),
           caches: Type.Array(mountPoint, { maxItems: 10 }),
+          layer: Type.Optional(
+            Type.Object(
+              {
+                links: Type.Array(
+                  Type.Object({ at: mountPoint, to: mountPoint }, { additionalProperties: false }),
+                  { maxItems: 20 },
+                ),
+              },
+              { additionalProperties: false },
+            ),
+          ),
         },
         { additionalProperties: false },
       ),
@@ -108,7 +119,7 @@ function tmpfsOf({ ordinary, data = [] }: ContainerSpec): Readonly<Record<string
   const mounted = [...(ordinary?.scratch ?? []), ...data.map(({ at }) => at)]
   const usual = Object.entries({ "/tmp": scratch, "/run": closed, "/var/tmp": closed })
   return Object.fromEntries([
-    ...usual.filter(([path]) => !ordinary || !mounted.includes(path)),
+    ...usual.filter(([path]) => !ordinary || !(ordinary.layer || mounted.includes(path))),
     ...(ordinary?.caches ?? []).map((path) => [path, cache]),
   ])
 }
@@ -170,7 +181,7 @@ export const bodyOf = (
   ...(!networkOf && { ExposedPorts: Object.fromEntries(portsOf(spec).map((port) => [port, {}])) }),
   Healthcheck: { Test: ["NONE"] },
   HostConfig: {
-    ReadonlyRootfs: true,
+    ReadonlyRootfs: !spec.ordinary?.layer,
     ...(shown.length === 0 ? {} : { Binds: shown.map(bindOf) }),
     Tmpfs: tmpfsOf(spec),
     CapDrop: ["ALL"],

@@ -9,7 +9,7 @@ import { pullImage } from "./registry.ts"
 export async function pullBaseImages(
   socket: string,
   references: Iterable<string>,
-  { loginFor, isBuildKit }: Pick<ImageSpec, "loginFor"> & { readonly isBuildKit: boolean },
+  { loginFor, onStep, isBuildKit }: Pick<ImageSpec, "loginFor" | "onStep"> & { readonly isBuildKit: boolean },
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const failures: string[] = []
@@ -18,7 +18,9 @@ export async function pullBaseImages(
     const repository = /^([^/]*[.:][^/]*|localhost)\//.test(name) ? name : `docker.io/${name}`
     try {
       const login = await loginFor?.(repository)
-      if (login || isBuildKit) await pullImage(socket, { repository, manifest: digest ?? tag }, login, signal)
+      if (!login && !isBuildKit) continue
+      onStep?.(`FROM ${reference}`)
+      await pullImage(socket, { repository, manifest: digest ?? tag }, login, signal)
     } catch (error) {
       failures.push(`${reference} could not be pulled: ${errorText(error)}`)
     }

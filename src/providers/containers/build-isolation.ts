@@ -19,7 +19,7 @@ type Build = {
 type Values = Map<string, readonly string[]>
 
 /** Stands for text that only the engine can work out. */
-const unknown = "\0"
+export const unknown = "\0"
 const maxValues = 200
 const releaseName = /^localhost\/immunity-[0-9a-f]{12}\b/
 /** With these, Podman reads an image from the server's files or from another store. */
@@ -72,7 +72,8 @@ function networkUse(instruction: Instruction, values: Values): string | undefine
     : undefined
 }
 
-const imagesOf = (instruction: Instruction, values: Values): readonly string[] => [
+/** The images and stages that an instruction may read. */
+export const imagesOf = (instruction: Instruction, values: Values): readonly string[] => [
   ...(instruction.keyword === "FROM" ? expand(instruction.words[0] ?? "", values) : []),
   ...flagValues(instruction, "from", values),
   ...flagValues(instruction, "mount", values)
@@ -98,7 +99,7 @@ const flagValues = ({ flags }: Instruction, name: string, values: Values): reado
     .flatMap((flag) => expand(flag.slice(name.length + 3), values))
 
 /** The texts that a word may stand for. */
-function expand(word: string, values: Values): readonly string[] {
+export function expand(word: string, values: Values): readonly string[] {
   return word.split(/(\$\w+|\$\{(?:[^{}]|\{[^{}]*\})*\})/).reduce<readonly string[]>(
     (starts, part) => {
       const ends = part.includes("$") ? substitute(part, values) : [unquoted(part)]

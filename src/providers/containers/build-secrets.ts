@@ -37,7 +37,7 @@ export async function withBuildVariables<T>(
   const mountsSecret = instructions.some(({ flags }) =>
     flags.some((flag) => /^--mount=.*type=secret/.test(flag)),
   )
-  if (all.length === 0 || !mountsSecret) return build({ buildargs }, [])
+  if (!mountsSecret || (all.length === 0 && features.hasSecretMounts)) return build({ buildargs }, [])
 
   // Podman moves secret files out of the context before it builds. Any other engine would let `COPY .` take them.
   if (!features.hasSecretMounts)

@@ -121,6 +121,30 @@ for (const { kind, engine } of engines)
       )
     })
 
+    it.each(["", "--platform=$BUILDPLATFORM"])(
+      "builds only the stages of its target, and reports each step (FROM %s)",
+      async (platform) => {
+        engine.command("tag", engine.base, "localhost/base")
+        const Dockerfile = `FROM localhost/missing AS unused
+RUN exit 1
+FROM ${platform} localhost/base AS build
+ARG NAME
+RUN : >/app/$NAME
+FROM build AS Web
+COPY --link page /app/
+${platform && "RUN --mount=type=bind,source=page,target=/page --mount=type=secret,id=token test -e /page"}
+FROM unused`
+        const steps: string[] = []
+        const more = {
+          target: "web",
+          variables: { NAME: "given" },
+          onStep: (step: string) => steps.push(step),
+        }
+        expect(list(await build("", { page: "", Dockerfile }, more))).toEqual(["given", "page"])
+        expect(steps.join("\n")).toMatch(/^FROM .*localhost\/base.*^RUN : >.*^COPY page/ms)
+      },
+    )
+
     it("runs a here-document or says that it cannot", async () => {
       const result = await build("RUN <<EOF\n: >/app/written\nEOF").then(list, String)
       expect(String(result)).toMatch(/^written$|line 2: .*here-document/)

@@ -13,6 +13,7 @@ import { contextPaths, packContext } from "./build-context.ts"
 import { buildFeatures } from "./build-features.ts"
 import { checkIsolation, type LocalImage } from "./build-isolation.ts"
 import { withBuildVariables } from "./build-secrets.ts"
+import { portableDockerfile, stepsIn } from "./build-stages.ts"
 import { needsBuildKit, traceReader, withBuiltInSyntax } from "./buildkit.ts"
 import { EngineApi } from "./engine-api.ts"
 import { EngineRefused, open } from "./wire.ts"
@@ -29,10 +30,18 @@ export async function buildImage(
   log: (chunk: Uint8Array) => void,
   signal: AbortSignal,
 ): Promise<Digest> {
-  const { context, dockerfile = "Dockerfile", network, variables } = spec
+  const { context, dockerfile = "Dockerfile", network, variables, onStep } = spec
   const api = new EngineApi(socket)
   const features = await buildFeatures(api, signal)
-  const text = await readFile(join(context, dockerfile), "utf8")
+  const args = { ...features.platform, ...variables }
+  const written = await readFile(join(context, dockerfile), "utf8")
+  const secretIds = Object.keys({ ...variables, ...spec.secrets })
+  const { text, target } = portableDockerfile(written, {
+    file: dockerfile,
+    target: spec.target,
+    args,
+    secretIds,
+  })
   const instructions = parseDockerfile(text)
   const heredoc = instructions.find(({ hasHeredoc }) => hasHeredoc)
   if (heredoc && !features.hasHeredocs)
@@ -41,13 +50,14 @@ export async function buildImage(
     )
   // BuildKit ignores the limits on memory and CPU, so it builds only what the classic builder cannot.
   const isBuildKit = features.hasBuildKit && instructions.some(needsBuildKit)
-  if (isBuildKit) await writeFile(join(context, dockerfile), withBuiltInSyntax(text))
+  const sent = isBuildKit ? withBuiltInSyntax(text) : text
+  if (sent !== written) await writeFile(join(context, dockerfile), sent)
   const missing = new Set<string>()
   const check = (): Promise<void> =>
     checkIsolation(instructions, {
       file: dockerfile,
       network,
-      args: { ...features.platform, ...variables },
+      args,
       async findImage(reference) {
         const found = await findImage(api, reference, signal)
         if (!found && isImageReference(reference)) missing.add(reference)
@@ -70,9 +80,13 @@ export async function buildImage(
         ...(network === "none" && features.withoutNetwork),
         ...(isBuildKit && { version: "2" }),
         dockerfile,
+        ...(target !== undefined && { target }),
         ...parameters,
       },
-      log,
+      (chunk) => {
+        log(chunk)
+        if (onStep) for (const step of stepsIn(Buffer.from(chunk).toString())) onStep(step)
+      },
       signal,
     ).catch((error: unknown) => {
       throw explainFailure(error, failures)

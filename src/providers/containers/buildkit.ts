@@ -1,8 +1,12 @@
 import type { Instruction } from "../../lib/dockerfile.ts"
 
+/** The classic builder does not predefine these. */
+const platformArgument = /\$\{?(BUILD|TARGET)(PLATFORM|OS|ARCH|VARIANT)\b/
+
 /** Whether Docker's classic builder would reject an instruction. */
-export const needsBuildKit = ({ hasHeredoc, keyword, flags }: Instruction): boolean =>
+export const needsBuildKit = ({ hasHeredoc, keyword, flags, words }: Instruction): boolean =>
   hasHeredoc ||
+  (["FROM", "ARG"].includes(keyword) && [...flags, ...words].some((word) => platformArgument.test(word))) ||
   (["RUN", "COPY", "ADD"].includes(keyword) && flags.some((flag) => !/^--(from|chown)=/.test(flag)))
 
 /**

@@ -1,5 +1,6 @@
 import type { Difference } from "../../core/state/events.ts"
-import type { ContainerSpec } from "../../ports/containers.ts"
+import { ancestors } from "../../lib/file-trees.ts"
+import type { ContainerSpec, FileChange } from "../../ports/containers.ts"
 import { type BindMount, capabilitiesOf, pidsLimitOf, portsOf, userOf } from "./allowlist.ts"
 import { digestOf, type Inspected } from "./api-schemas.ts"
 
@@ -23,16 +24,13 @@ export function changedFiles(
   const own = found.filter(({ Path }) => !mounted.test(Path) && !forMounts.has(Path) && !isKept(Path))
   const parents = new Set(own.flatMap(({ Path }) => ancestors(Path)))
   // Engines also report the parent folders of a change, which add nothing.
-  return own
-    .filter(({ Path }) => !above.has(Path) && !parents.has(Path))
-    .map(({ Path, Kind }) => ({ path: Path, what: kinds[Kind] ?? "changed" }))
+  return own.filter(({ Path }) => !above.has(Path) && !parents.has(Path)).map(changeOf)
 }
 
-const ancestors = (path: string): readonly string[] =>
-  path
-    .split("/")
-    .slice(1, -1)
-    .map((_, i, parts) => `/${parts.slice(0, i + 1).join("/")}`)
+export const changeOf = ({ Path, Kind }: { readonly Path: string; readonly Kind: number }): FileChange => ({
+  path: Path,
+  what: kinds[Kind] ?? "changed",
+})
 
 /**
  * Differences between a container's settings and its spec. `at`: the published address; `shown`: the expected
@@ -60,7 +58,7 @@ export function changedSettings(
   expect("its memory limit", (host.Memory ?? 0) === spec.memory)
   expect("its process limit", (host.PidsLimit ?? 0) === pidsLimitOf(spec))
   expect("its CPU limit", Math.abs(cpusOf(found) - spec.cpus) < 0.01)
-  expect("its root filesystem", host.ReadonlyRootfs === true)
+  expect("its root filesystem", host.ReadonlyRootfs === true || spec.ordinary?.layer !== undefined)
   const isGranted = (name: string): boolean => capabilitiesOf(spec).includes(name.replace(/^CAP_/, ""))
   expect("its privileges", host.Privileged !== true && (host.CapAdd ?? []).every(isGranted))
   expect("devices", (host.Devices ?? []).length === 0, "added")

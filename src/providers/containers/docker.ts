@@ -4,10 +4,12 @@ import type { Digest } from "../../core/model/ids.ts"
 import type { SessionSpec } from "../../core/model/session.ts"
 import type { Difference } from "../../core/state/events.ts"
 import { errorText } from "../../lib/error-text.ts"
+import { PacedCheck } from "../../lib/paced-check.ts"
 import { SerialQueue } from "../../lib/serial-queue.ts"
 import type { TaskStreams } from "../../ports/compute.ts"
 import {
   type Container,
+  type ContainerFiles,
   type ContainerSpec,
   type Containers,
   type ImageContents,
@@ -27,12 +29,11 @@ import {
 } from "./api-schemas.ts"
 import { attachTo } from "./attach.ts"
 import { bindMounts, type MountRoots } from "./bind-mounts.ts"
-import { changedFiles, changedSettings } from "./compare.ts"
+import { changedFiles, changedSettings, changeOf } from "./compare.ts"
 import { DockerImages } from "./docker-images.ts"
 import { execIn } from "./exec.ts"
-import { filesOf, kindAt, seesFolder, textAt } from "./files.ts"
+import { copyFrom, factsAt, filesOf, kindAt, namesIn, putLink, seesFolder, textAt } from "./files.ts"
 import { settingsOf } from "./image-settings.ts"
-import { PacedCheck } from "./paced-check.ts"
 import { demultiplex, EngineRefused, open } from "./wire.ts"
 
 export const ownerLabel = "immunity.agent"
@@ -121,9 +122,14 @@ class DockerEngine extends DockerImages implements Containers {
       created && digestOf(created.Image) === image
         ? await this.#invisibleFolder(id, shown, signal)
         : `the engine used ${created?.Image ?? "nothing"} instead of ${spec.image}; the container was not started`
-    if (because === undefined) return id
-    await this.remove(id, signal)
-    throw new Error(because)
+    try {
+      if (because !== undefined) throw new Error(because)
+      for (const link of spec.ordinary?.layer?.links ?? []) await putLink(this.api.socket, id, link, signal)
+      return id
+    } catch (error) {
+      await this.remove(id, signal)
+      throw error
+    }
   }
 
   /** Why data folders would lose their content in this container; undefined when they are safe. */
@@ -219,7 +225,9 @@ class DockerEngine extends DockerImages implements Containers {
     const path = `/containers/${id}/changes`
     const paced = this.#fileChanges.get(id) ?? new PacedCheck<Static<typeof Changes>>([])
     this.#fileChanges.set(id, paced)
-    const files = await paced.latest(() => this.api.call(Changes, { method: "GET", path, signal }))
+    const files = spec.ordinary?.layer
+      ? []
+      : await paced.latest(() => this.api.call(Changes, { method: "GET", path, signal }))
     const { scratch = [], caches = [] } = spec.ordinary ?? {}
     const kept = [...(spec.data ?? []).map(({ at }) => at), ...scratch, ...caches]
     return [
@@ -232,6 +240,17 @@ class DockerEngine extends DockerImages implements Containers {
         await this.localDigest(spec.image, signal),
       ),
     ]
+  }
+
+  async files(id: string, signal: AbortSignal): Promise<ContainerFiles> {
+    if (!(await this.#isOurs(id, signal))) throw new Error(`the container ${id} no longer exists`)
+    const { api } = this
+    const request = { method: "GET", path: `/containers/${id}/changes`, signal } as const
+    return {
+      changes: async () => ((await api.call(Changes, request)) ?? []).map(changeOf),
+      factsOf: (path) => factsAt(api.socket, id, path, signal),
+      copy: (path, into, maxBytes) => copyFrom(api.socket, id, { path, into, maxBytes }, signal),
+    }
   }
 
   async output(id: string, write: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<void> {
@@ -262,6 +281,8 @@ class DockerEngine extends DockerImages implements Containers {
         settings: settingsOf(image, (await this.#ours(id, signal))?.Config.Healthcheck),
         kindOf: (file) => kindAt(socket, id, file, signal),
         read: (file) => textAt(socket, id, file, signal),
+        namesIn: (folder) => namesIn(socket, id, folder, signal),
+        copy: (file, into, maxBytes) => copyFrom(socket, id, { path: file, into, maxBytes }, signal),
       })
     })
   }

@@ -1,13 +1,23 @@
-import { spawn } from "node:child_process"
-import { mkdir, stat } from "node:fs/promises"
+import { execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
+import { mkdir, mkdtemp, rm, stat, symlink } from "node:fs/promises"
 import type { IncomingMessage } from "node:http"
+import { tmpdir } from "node:os"
+import { dirname, join, posix } from "node:path"
+import { createInterface } from "node:readline"
+import { Readable } from "node:stream"
+import { text } from "node:stream/consumers"
 import { pipeline } from "node:stream/promises"
 import { type Static, Type } from "typebox"
-import type { PathKind } from "../../ports/containers.ts"
+import type { DataLink, FileFacts, PathKind } from "../../ports/containers.ts"
 import { read } from "./api-schemas.ts"
 import { EngineRefused, open } from "./wire.ts"
 
-const PathStat = Type.Object({ mode: Type.Integer(), mtime: Type.String() })
+const PathStat = Type.Object({
+  mode: Type.Integer(),
+  mtime: Type.String(),
+  size: Type.Optional(Type.Number()),
+})
 
 /**
  * Whether a container sees this machine's folder: an engine on another machine would create an empty one with
@@ -40,9 +50,47 @@ export async function filesOf(
   const response = await archiveOf(socket, id, "GET", folder, signal)
   if (!response) return false
   await mkdir(into)
-  // Paths in the tar start with the folder's name; Podman leaves that name empty for a volume.
-  const withoutFolder = ["--transform=s,^/,./,S", "--strip-components=1"]
-  const args = ["-x", "--ignore-zeros", "--no-same-owner", ...withoutFolder, "-f", "-", "-C", into]
+  await unpack(response, `${folder} of the image`, into, withoutFolder)
+  return true
+}
+
+/** See `ContainerFiles.copy`. */
+export async function copyFrom(
+  socket: string,
+  id: string,
+  { path, into, maxBytes }: { readonly path: string; readonly into: string; readonly maxBytes: number },
+  signal: AbortSignal,
+): Promise<number> {
+  const kind = await kindAt(socket, id, path, signal)
+  const response = kind && kind !== "link" && (await archiveOf(socket, id, "GET", path, signal))
+  if (!response) return 0
+  let bytes = 0
+  async function* limited(from: IncomingMessage): AsyncGenerator<Buffer> {
+    for await (const chunk of from) {
+      bytes += chunk.length
+      if (bytes > maxBytes)
+        throw new Error(
+          `${path} is larger than the ${Math.floor(maxBytes / 1024 ** 2)} MB that could be copied`,
+        )
+      yield chunk
+    }
+  }
+  await mkdir(into, { recursive: true })
+  const options = ["--no-same-permissions", ...(kind === "folder" ? withoutFolder : [])]
+  await unpack(limited(response), path, into, options)
+  return bytes
+}
+
+/** Paths in a tar start with the folder's name; Podman leaves that name empty for a volume. */
+const withoutFolder = ["--transform=s,^/,./,S", "--strip-components=1"]
+
+async function unpack(
+  archive: AsyncIterable<Buffer>,
+  what: string,
+  into: string,
+  options: readonly string[],
+): Promise<void> {
+  const args = ["-x", "--ignore-zeros", "--no-same-owner", ...options, "-f", "-", "-C", into]
   const tar = spawn("tar", args, { stdio: ["pipe", "ignore", "pipe"] })
   let output = ""
   tar.stderr.on("data", (chunk: Buffer) => {
@@ -55,17 +103,67 @@ export async function filesOf(
         ? resolve()
         : reject(
             new Error(
-              `${folder} of the image could not be copied: ${output.trim()}; check the server's free disk space and permissions`,
+              `${what} could not be copied: ${output.trim()}; check the server's free disk space and permissions`,
             ),
           ),
     )
   })
-  await Promise.all([ended, pipeline(response, tar.stdin)])
-  return true
+  await Promise.all([ended, pipeline(archive, tar.stdin)])
 }
 
+const maxNames = 300
+
+/** See `ImageContents.namesIn`. */
+export async function namesIn(
+  socket: string,
+  id: string,
+  folder: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const response = await archiveOf(socket, id, "GET", folder, signal)
+  if (!response) return []
+  const tar = spawn("tar", ["-t", "-f", "-"], { stdio: ["pipe", "pipe", "ignore"] })
+  await once(tar, "spawn")
+  // Fails when enough names have been read.
+  pipeline(response, tar.stdin).catch(() => undefined)
+  const names: string[] = []
+  for await (const line of createInterface({ input: tar.stdout }))
+    if (!line.endsWith("/") && names.push(posix.basename(line)) >= maxNames) break
+  tar.kill()
+  response.destroy()
+  signal.throwIfAborted()
+  return names
+}
+
+/** Replaces a file of a container that has not started yet. Missing folders above it are created. */
+export async function putLink(
+  socket: string,
+  id: string,
+  link: DataLink,
+  signal: AbortSignal,
+): Promise<void> {
+  let path = posix.dirname(link.at)
+  while (path !== "/" && !(await statAt(socket, id, path, signal))) path = posix.dirname(path)
+  const name = posix.relative(path, link.at)
+  const folder = await mkdtemp(join(tmpdir(), "immunity-link-"))
+  try {
+    await mkdir(dirname(join(folder, name)), { recursive: true })
+    await symlink(link.to, join(folder, name))
+    const query = { path, noOverwriteDirNonDir: "true" }
+    const request = { method: "PUT", path: `/containers/${id}/archive`, query, signal } as const
+    await text(await open(socket, { ...request, tar: packEntry(folder, name) }))
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+const packEntry = (folder: string, name: string): Readable =>
+  Readable.from(
+    execFileSync("tar", ["-c", "--numeric-owner", "--owner=0", "--group=0", "-C", folder, `./${name}`]),
+  )
+
 /** Bits of Go's file modes. */
-const [folderBit, linkBit] = [2 ** 31, 2 ** 27]
+const [folderBit, linkBit, specialBits] = [2 ** 31, 2 ** 27, 2 ** 26 + 2 ** 25 + 2 ** 24]
 
 export async function kindAt(
   socket: string,
@@ -78,6 +176,24 @@ export async function kindAt(
   if (found.mode & linkBit) return "link"
   if (found.mode & folderBit) return "folder"
   return found.mode & 0o111 ? "program" : "file"
+}
+
+export async function factsAt(
+  socket: string,
+  id: string,
+  path: string,
+  signal: AbortSignal,
+): Promise<FileFacts | undefined> {
+  const found = await statAt(socket, id, path, signal)
+  if (!found) return undefined
+  const { mode, size: bytes = 0 } = found
+  const facts = { bytes, modifiedAt: Date.parse(found.mtime) }
+  if (mode & linkBit) return { ...facts, kind: "link" }
+  if (mode & folderBit) return { ...facts, kind: "folder" }
+  if (mode & specialBits) return { ...facts, kind: "other" }
+  // SQLite writes whole pages.
+  const start = bytes > 0 && bytes % 512 === 0 ? await textAt(socket, id, path, signal) : undefined
+  return { ...facts, kind: start?.startsWith("SQLite format 3\0") ? "sqlite" : "file" }
 }
 
 const tarBlock = 512

@@ -18,7 +18,7 @@ export class EngineRefused extends Error {
 }
 
 export type EngineRequest = {
-  readonly method: "GET" | "HEAD" | "POST" | "DELETE"
+  readonly method: "GET" | "HEAD" | "POST" | "PUT" | "DELETE"
   readonly path: string
   readonly query?: Readonly<Record<string, string>>
   readonly body?: unknown

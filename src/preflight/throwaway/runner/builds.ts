@@ -76,11 +76,12 @@ export class Builds {
     })
   }
 
-  /** `onStart` is called unless the previous build is still valid. */
+  /** `onStart` is called unless the previous build is still valid, and `onStep` as each instruction of a Dockerfile begins. */
   async build(
     policy: BuildPolicy,
     variables: Readonly<Record<string, string>>,
     onStart?: (command: string | undefined) => void,
+    onStep?: (step: string) => void,
   ): Promise<Build> {
     const { command, config = [], ...others } = policy
     const env = Object.fromEntries(Object.entries(variables).filter(([name]) => config.includes(name)))
@@ -99,14 +100,14 @@ export class Builds {
     const recording: Builder = {
       build(request, ...rest) {
         spec = request
-        return builder.build(request, ...rest)
+        return builder.build({ ...request, onStep }, ...rest)
       },
     }
     const outcome =
       previous && appended !== undefined
         ? {
             ...previous.build,
-            ...(await builder.build({ ...previous.spec, command: appended }, log.write, never)),
+            ...(await builder.build({ ...previous.spec, command: appended, onStep }, log.write, never)),
           }
         : await this.#buildAll(policy, env, recording, log, logFile)
     log.close()

@@ -21,6 +21,8 @@ it.each<[string, Partial<StartUp & Signs>, usually: string, failingFast: string]
   ["stays unavailable", responding(503, 21), "failing", "failing"],
   ["computes for long", { runningFor: 170_000 }, "starting", "starting"],
   ["sleeps", { idleFor: 16_000 }, "starting", "not-listening"],
+  ["sleeps in an entrypoint", { isImage: true, idleFor: 50_000 }, "starting", "starting"],
+  ["stays silent as an image", { isImage: true, idleFor: 61_000 }, "starting", "not-listening"],
   ["listens on another port", { idleFor: 3_000, sockets: otherPort }, "starting", "not-listening"],
   ["never listens", { runningFor: 181_000 }, "not-listening", "not-listening"],
   ["has just started as a worker", { isWorker: true }, "starting", "starting"],

@@ -13,6 +13,7 @@ export type Readiness =
 /** The state of an instance that is starting. */
 export type StartUp = {
   readonly isWorker: boolean
+  readonly isImage?: boolean | undefined
   readonly runningFor: Duration
   /** The latest status of its health path, and the time since its first response. */
   readonly response: { readonly status: number; readonly respondingFor: Duration } | undefined
@@ -34,6 +35,8 @@ const maxWarmUp: Duration = 20_000
 /** Unlike 502 and above, status 500 rarely means that an application is still starting. */
 const maxInternalErrors: Duration = 3_000
 const maxIdle: Duration = 15_000
+/** An entrypoint may sleep while it waits for a database. */
+const maxIdleOfImage: Duration = 60_000
 /** The time in which a process that listens elsewhere may still open its own port. */
 const maxIdleOnOtherPort: Duration = 2_500
 
@@ -42,7 +45,13 @@ const maxIdleOnOtherPort: Duration = 2_500
  * A client error is enough, because the path may be a guess, or need data or a host name that it lacks here. Undefined
  * while the instance may still become ready.
  */
-export function readinessOf({ isWorker, runningFor, response, signs }: StartUp): Readiness | undefined {
+export function readinessOf({
+  isWorker,
+  isImage,
+  runningFor,
+  response,
+  signs,
+}: StartUp): Readiness | undefined {
   if (isWorker) return runningFor > workerStart ? { kind: "ready" } : undefined
   if (response) {
     const { status, respondingFor } = response
@@ -52,7 +61,8 @@ export function readinessOf({ isWorker, runningFor, response, signs }: StartUp):
     return isStuck || respondingFor > maxWarmUp ? { kind: "failing", status } : undefined
   }
   const sockets = signs?.sockets
+  const patience = isImage ? maxIdleOfImage : maxIdle
   const isStuck =
-    signs && signs.idleFor > (sockets && listeningProblem(sockets) ? maxIdleOnOtherPort : maxIdle)
+    signs && signs.idleFor > (sockets && listeningProblem(sockets) ? maxIdleOnOtherPort : patience)
   return isStuck || runningFor > maxStart ? { kind: "not-listening", sockets } : undefined
 }

@@ -7,7 +7,7 @@ import type { AppName } from "../../../core/model/ids.ts"
 import type { RunPolicy } from "../../../core/model/policy.ts"
 import type { Duration } from "../../../core/model/time.ts"
 import type { InstanceSpec } from "../../../core/state/effects.ts"
-import type { Compute, InstanceSockets, RunningInstance } from "../../../ports/compute.ts"
+import type { Compute, InstanceSockets, Layer, RunningInstance } from "../../../ports/compute.ts"
 import { systemClock } from "../../../providers/clock/system.ts"
 import { get } from "./get.ts"
 import { type Readiness, readinessOf, type Signs } from "./readiness.ts"
@@ -84,6 +84,7 @@ export class Runner {
       if (status > 0) latest = { status, firstAt: latest?.firstAt ?? performance.now() }
       const readiness = readinessOf({
         isWorker,
+        isImage: run.fromDockerfile,
         runningFor: now - startedAt,
         response: latest && { status: latest.status, respondingFor: now - latest.firstAt },
         signs: await readSigns?.(cpuSeconds, now),
@@ -113,8 +114,18 @@ export class Runner {
     return this.#compute.listeners?.(id)
   }
 
-  /** The end of the output, with secrets unmasked. */
-  log(id: string, bytes: number = logBytes): Promise<string> {
+  /** What a running or ended instance or task has written into its private layer; undefined if it has none. */
+  async layer(id: string): Promise<Layer | undefined> {
+    return this.#compute.layer?.(id)
+  }
+
+  /** The end of the output, with secrets unmasked. It is complete if the instance has ended. */
+  async log(id: string, bytes: number = logBytes): Promise<string> {
+    if ((await this.#find(id))?.state === "ended") await this.stop(id)
+    return this.#logSoFar(id, bytes)
+  }
+
+  #logSoFar(id: string, bytes: number = logBytes): Promise<string> {
     return readLogEnd(logPath(this.#dir, id), undefined, bytes)
   }
 
@@ -130,14 +141,15 @@ export class Runner {
   }
 
   #launch(launch: Launch): Promise<void> {
-    const spec = { server: "local", release: "0".repeat(40), ...launch }
+    const run: RunPolicy = launch.run.privateLayer ? { ...launch.run, isDisposable: true } : launch.run
+    const spec = { server: "local", release: "0".repeat(40), ...launch, run }
     return this.#compute.start(spec, { app: this.#app, epoch: 1, generation: 1 }, this.#signal)
   }
 
   #signsReader(id: string): (cpuSeconds: number, at: number) => Promise<Signs> {
     let [activity, activeAt] = ["", 0]
     return async (cpuSeconds, at) => {
-      const log = await this.log(id)
+      const log = await this.#logSoFar(id)
       const current = `${Math.floor(cpuSeconds * 2)} ${log}`
       if (current !== activity) [activity, activeAt] = [current, at]
       return { log, idleFor: at - activeAt, sockets: await this.sockets(id) }

@@ -5,6 +5,8 @@ import { writeAtomically } from "../../../lib/atomic-file.ts"
 import type { ContainerSpec, ImageHealthCheck } from "../../../ports/containers.ts"
 
 type StoredSpec = ContainerSpec & {
+  /** Its private layer may receive users' files. */
+  readonly isWatched?: true | undefined
   readonly warnings?: readonly string[]
   readonly healthCheck?: ImageHealthCheck | undefined
 }

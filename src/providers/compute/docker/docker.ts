@@ -1,4 +1,5 @@
 import type { Digest } from "../../../core/model/ids.ts"
+import type { UnkeptFiles } from "../../../core/model/unkept-files.ts"
 import { type ConfigurationPayload, payloadFor } from "../../../core/state/configuration-payload.ts"
 import type { Difference, Exit } from "../../../core/state/events.ts"
 import type { Clock } from "../../../ports/clock.ts"
@@ -7,6 +8,7 @@ import type {
   ComputeSpec,
   HealthCommand,
   InstanceSockets,
+  Layer,
   RunningInstance,
   TaskStreams,
 } from "../../../ports/compute.ts"
@@ -16,6 +18,7 @@ import {
   type Containers,
   configMountPath,
   type DataVolume,
+  type ImageContents,
   PortTaken,
   portInside,
 } from "../../../ports/containers.ts"
@@ -27,7 +30,7 @@ import { ContainerLogs } from "../container-logs.ts"
 import { DataFolders } from "../data-folders.ts"
 import { DescriptorMeter, type MeteredInstance } from "../descriptor-meter.ts"
 import { writableFolders } from "../instance-folders.ts"
-import { listenersInNamespaceOf } from "../machine-inspection.ts"
+import { listenersOfContainer } from "../machine-inspection.ts"
 import { MemoryMeter } from "../memory-meter.ts"
 import { refusePodFields } from "../no-pod-fields.ts"
 import { proportionalBytes } from "../proc.ts"
@@ -36,7 +39,11 @@ import { ContainerSpecs } from "./container-specs.ts"
 import { HealthCommands } from "./health-commands.ts"
 import { type ImageLayout, layoutOf } from "./image-layout.ts"
 import { type ImagePlan, planOf } from "./image-plan.ts"
+import { journalSuffixes } from "./layer-contents.ts"
+import { LayerWatch } from "./layer-watch.ts"
 import { type Namespaces, type Process, processesByNamespace } from "./namespaces.ts"
+import { type LayerSource, longestLayerReading, readLayer } from "./read-layer.ts"
+import { RescuedFiles } from "./rescued-files.ts"
 
 /** An unusual port, since it is published too. */
 const metricsInside = 61_601
@@ -85,6 +92,8 @@ class DockerCompute implements Compute {
   readonly #memory: MemoryMeter
   readonly #descriptors: DescriptorMeter
   readonly #healthCommands: HealthCommands
+  readonly #rescued: RescuedFiles
+  readonly #layers: LayerWatch
   readonly #layouts = new Map<Digest, Promise<ImageLayout>>()
   readonly #warnings = new Map<string, readonly string[]>()
   readonly #inspected = new Map<string, LastComparison>()
@@ -96,9 +105,15 @@ class DockerCompute implements Compute {
     this.#specs = new ContainerSpecs(parts.dir)
     this.#configurations = new ConfigurationMounts(parts.configurations)
     this.#data = new DataFolders(parts.data)
-    this.#logs = new ContainerLogs(parts.dir, parts.containers)
+    this.#logs = new ContainerLogs(parts.dir, parts.containers, parts.clock)
     this.#containerList = new ContainerListCache(parts.containers, parts.clock)
     this.#healthCommands = new HealthCommands(parts.containers, parts.clock)
+    this.#rescued = new RescuedFiles(parts.dir)
+    this.#layers = new LayerWatch({
+      ...parts,
+      rescued: this.#rescued,
+      sourceOf: (id, signal) => this.#layerSource(id, signal),
+    })
     this.#descriptors = new DescriptorMeter(parts.clock)
     this.#memory = new MemoryMeter(parts.clock, (pid) => proportionalBytes(pid, ["Pss_Anon", "Pss_Shmem"]))
   }
@@ -140,7 +155,9 @@ class DockerCompute implements Compute {
     const because = known ? undefined : await objected
     if (because !== undefined) throw new Error(because)
     // The container exists but never started: the response to its creation was lost, or a crash followed.
-    let id = known?.id ?? (await this.#create(spec, by, signal))
+    const mayLackLinks = known !== undefined && spec.run.dataFiles !== undefined
+    if (mayLackLinks) await containers.remove(known.id, signal)
+    let id = known && !mayLackLinks ? known.id : await this.#create(spec, by, signal)
     for (let tries = 1; ; tries++) {
       try {
         const streams = spec.session && (await containers.attach(id, spec.session, signal))
@@ -166,7 +183,12 @@ class DockerCompute implements Compute {
     const configuration = reported && (await this.#configurations.put(name, reported))
     const containerSpec = specOf(name, spec, by, configuration, mounts, plan)
     // Stored first, so that every running container has a known spec even after a crash.
-    await this.#specs.remember(spec.id, { ...containerSpec, warnings, healthCheck: image?.healthCheck })
+    await this.#specs.remember(spec.id, {
+      ...containerSpec,
+      warnings,
+      healthCheck: image?.healthCheck,
+      ...(spec.run.privateLayer && !spec.run.isDisposable && !spec.task && { isWatched: true }),
+    })
     this.#warnings.set(spec.id, warnings)
     return this.#parts.containers.create(containerSpec, signal)
   }
@@ -187,7 +209,8 @@ class DockerCompute implements Compute {
   ): Promise<{ readonly mounts?: readonly DataVolume[]; readonly warnings?: readonly string[] }> {
     const { digest, region, run } = spec
     const { data, writable } = plan ?? { data: run.data ?? [], writable: writableFolders(run) }
-    if (data.length + writable.length === 0) return {}
+    const links = plan?.ordinary.layer?.links ?? []
+    if (data.length + writable.length + links.length === 0) return {}
     const { containers } = this.#parts
     const image = await containers.image(digest, signal)
     if (!image) throw new Error(`the image ${digest} is no longer on this server`)
@@ -195,10 +218,48 @@ class DockerCompute implements Compute {
       id: image.id,
       workingFolder: image.workingFolder,
       ordinary: plan && { uid: plan.uid, volumes: plan.volumes },
+      files: links.map((link) => ({
+        ...link,
+        seed: (into: string) => this.#seed(digest, link.at, into, signal),
+      })),
       copyOut: (at: string, into: string) => containers.copyOut(digest, at, into, signal),
     }
     const { mounts, warnings } = await this.#data.open(app, region, data, files)
     return { mounts: [...mounts, ...(await this.#data.openWritable(spec.id, writable, files))], warnings }
+  }
+
+  #seed(digest: Digest, file: string, into: string, signal: AbortSignal): Promise<void> {
+    const copyFile = async ({ kindOf, copy }: ImageContents): Promise<void> => {
+      const kind = await kindOf(file)
+      if (kind === "folder" || kind === "link")
+        throw new Error(
+          `run.data lists the file ${file}, but the image has a ${kind} there; list ${kind === "link" ? "the path that it leads to" : 'it without "file:"'} instead`,
+        )
+      for (const suffix of ["", ...journalSuffixes]) await copy(file + suffix, into, Number.POSITIVE_INFINITY)
+    }
+    return this.#parts.containers.examine(digest, copyFile, signal)
+  }
+
+  async layer(id: string): Promise<Layer | undefined> {
+    const signal = AbortSignal.timeout(longestLayerReading)
+    const source = await this.#layerSource(id, signal)
+    if (!source) return undefined
+    const { isRewritten, data } = await readLayer(this.#parts.containers, source, signal)
+    return { isRewritten, data: data.map(({ path, isFile, isDatabase }) => ({ path, isFile, isDatabase })) }
+  }
+
+  startedUp(id: string): void {
+    this.#layers.startedUp(id)
+  }
+
+  unkeptFiles(): readonly UnkeptFiles[] {
+    return [...this.#layers.found, ...this.#rescued.list()]
+  }
+
+  async #layerSource(id: string, signal: AbortSignal): Promise<LayerSource | undefined> {
+    const spec = await this.#specs.read(id)
+    const container = spec?.ordinary?.layer && (await this.#parts.containers.find(spec.name, signal))
+    return spec && container && { container, spec, image: await this.#layoutOf(spec.image, signal) }
   }
 
   async healthCommand(id: string): Promise<HealthCommand | undefined> {
@@ -207,8 +268,11 @@ class DockerCompute implements Compute {
   }
 
   async listeners(id: string): Promise<InstanceSockets | undefined> {
-    const [spec, seen] = [await this.#specs.read(id), this.#seen.get(id)]
-    const listeners = seen && listenersInNamespaceOf(seen.pid)
+    const spec = await this.#specs.read(id)
+    const [containers, processes] = await this.#currentContainers(AbortSignal.timeout(engineNotices))
+    const container = containers.find(({ name }) => name === spec?.name)
+    const pids = processes.of(container?.pid).map(({ pid }) => pid)
+    const listeners = container && listenersOfContainer(container, pids)
     return spec && listeners && { host: "0.0.0.0", port: spec.port, listeners }
   }
 
@@ -219,22 +283,27 @@ class DockerCompute implements Compute {
   async stop(id: string, grace: number, signal: AbortSignal): Promise<void> {
     const container = await this.#parts.containers.find(this.#name(id), signal)
     if (!container) return
+    if (container.state !== "created" && !this.#streams.has(id)) this.#logs.follow(id, container.id)
     if (container.state !== "ended") {
       this.#requested.add(id)
       await this.#containerList.change(() => this.#parts.containers.stop(container.id, grace, signal))
     }
-    await this.#logs.copied(id, this.#parts.clock)
+    await this.#logs.copied(id)
   }
 
   async list(signal: AbortSignal): Promise<readonly RunningInstance[]> {
     const [containers, processes] = await this.#currentContainers(signal)
     void this.#descriptors.refresh(() => containers.flatMap((one) => this.#metered(one, processes)))
-    return containers.flatMap((container) => {
+    for (const id of this.#layers.leaving) this.#layers.rescueThen(id, () => this.#remove(id))
+    const instances = containers.flatMap((container) => {
       const id = this.#instanceOf(container)
       // A created container that never started does not count: the command is repeated and starts it.
-      if (id === undefined || container.state === "created") return []
+      if (id === undefined || container.state === "created" || this.#layers.leaving.has(id)) return []
       return [this.#describe(id, container, processes.of(container.pid))]
     })
+    // The reason for an exit is read from the log once, when the exit is first reported.
+    await Promise.all(instances.flatMap(({ id, exit }) => (exit?.code ? this.#logs.caughtUp(id) : [])))
+    return instances
   }
 
   #metered(container: Container, namespaces: Namespaces): readonly MeteredInstance[] {
@@ -265,12 +334,21 @@ class DockerCompute implements Compute {
     return this.#configurations.get(this.#name(id))
   }
 
+  /** An instance that may hold users' files is removed in the background, so that a rollback never waits for it. */
   async forget(id: string): Promise<void> {
+    const hadUsers = this.#requested.has(id) || this.#layers.hasStartedUp(id)
+    if (!hadUsers || !(await this.#specs.read(id))?.isWatched) return this.#remove(id)
+    await this.#layers.markLeaving(id)
+    this.#layers.rescueThen(id, () => this.#remove(id))
+  }
+
+  async #remove(id: string): Promise<void> {
     const signal = AbortSignal.timeout(30_000)
     const container = await this.#parts.containers.find(this.#name(id), signal)
     if (container) await this.#containerList.change(() => this.#parts.containers.remove(container.id, signal))
     await this.#configurations.remove(this.#name(id))
     await this.#data.removeWritable(id)
+    await this.#layers.forget(id)
     await this.#specs.forget(id)
     this.#warnings.delete(id)
     this.#streams.delete(id)
@@ -354,6 +432,7 @@ class DockerCompute implements Compute {
     const spec = await this.#specs.read(id)
     if (!spec) return [{ path: "its stored spec", what: "removed" }]
     this.#warnings.set(id, spec.warnings ?? [])
+    if (spec.isWatched) this.#layers.watch(id)
     const reported = await this.#configurations.digest(spec.name)
     return [
       ...(reported === spec.configuration

@@ -27,7 +27,13 @@ async function plan(
   }
   const kindOf = async (path: string): Promise<PathKind | undefined> =>
     paths.includes(`${path}/`) ? "folder" : paths.includes(path) ? "program" : undefined
-  const layout = await layoutOf({ settings, kindOf, read: async () => passwd })
+  const layout = await layoutOf({
+    settings,
+    kindOf,
+    read: async () => passwd,
+    namesIn: async () => [],
+    copy: async () => 0,
+  })
   return planOf(layout, specOf("papi-1", `sha256:${"0".repeat(64)}`, { start: "", ...run }).run)
 }
 
@@ -60,6 +66,24 @@ describe("another command", () => {
       expect((await plan({ entrypoint: ["/app/shop"], cmd }, [], run)).command).toEqual(["migrate", "now"])
     },
   )
+
+  it.each([
+    ["tini -- migrate now", ["migrate", "now"]],
+    ["migrate 'two $PORT' '' 'it'\\''s' --port=$PORT", ["migrate", "two $PORT", "", "it's", "--port=8080"]],
+    ["echo 'a b'", ["sh", "-c", "echo 'a b'"]],
+    ["A='1 2' migrate", ["sh", "-c", "A='1 2' exec migrate"]],
+    ["migrate 'a'\nserve", ["sh", "-c", "migrate 'a'\nserve"]],
+  ])("gets the ENTRYPOINT once, and a shell only if it needs one: %s", async (start, words) => {
+    const { command } = await plan({ entrypoint: ["tini", "--"] }, ["/usr/bin/serve"], { start })
+    expect(command).toEqual(["tini", "--", ...words])
+  })
+
+  it("is not wrapped again if it begins with the ENTRYPOINT and needs a shell", async () => {
+    const { command } = await plan({ entrypoint: ["/entry"] }, ["/usr/bin/serve"], {
+      start: "/entry serve $MODE",
+    })
+    expect(command).toEqual(["sh", "-c", "exec /entry serve $MODE"])
+  })
 
   it("is required if the image has none", async () => {
     await expect(plan({ cmd: [] })).rejects.toThrow("neither CMD nor ENTRYPOINT")
@@ -102,5 +126,17 @@ it("mounts every VOLUME exactly once, also inside another folder", async () => {
     data: ["data", "/app/data/db", "/app/log"],
     writable: ["cache"],
     ordinary: { scratch: ["/tmp", "/app/cache/pages"] },
+  })
+})
+
+it("keeps each VOLUME under a private layer, and links only the data files outside them", async () => {
+  const run = { privateLayer: true, dataFiles: ["db.sqlite3", "/data/other.db"] } as const
+  expect(await plan({ volumes: ["/data"] }, ["/tmp/", "/root/", "/var/cache/"], run)).toMatchObject({
+    data: ["/data"],
+    ordinary: {
+      scratch: [],
+      caches: [],
+      layer: { links: [{ at: "/app/db.sqlite3", to: "/.immunity-data/__app__db.sqlite3/db.sqlite3" }] },
+    },
   })
 })

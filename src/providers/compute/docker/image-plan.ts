@@ -2,7 +2,8 @@ import { posix } from "node:path"
 import type { RunPolicy } from "../../../core/model/policy.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
 import { type OrdinaryContainer, portInside } from "../../../ports/containers.ts"
-import { wordsOf } from "../container-command.ts"
+import { literalWordsOf, wordsOf } from "../container-command.ts"
+import { dataFolderName } from "../data-folders.ts"
 import type { ImageLayout } from "./image-layout.ts"
 
 /** How an ordinary image runs under a policy. Folders are absolute, or relative as in immunity.yaml. */
@@ -18,6 +19,8 @@ export type ImagePlan = Pick<ImageLayout, "uid" | "home"> & {
 
 /** A VOLUME here asks for a writable folder, not for a lasting one. */
 const temporaryFolders = ["/tmp", "/run", "/var/tmp", "/var/run", "/var/lock"]
+/** Holds a data folder for each data file. */
+const dataFileMounts = "/.immunity-data"
 const usualHttpPorts = [80, 8_080, 3_000, 8_000, 5_000]
 
 export function planOf(image: ImageLayout, run: RunPolicy): ImagePlan {
@@ -29,10 +32,15 @@ export function planOf(image: ImageLayout, run: RunPolicy): ImagePlan {
   const declared = image.volumes.filter((path) => !listed.includes(path))
   const volumes = declared.filter((path) => !isWithin(path, [...temporaryFolders, ...writablePaths]))
   const isFree = (path: string): boolean => !isWithin(path, [...listed, ...volumes])
-  const scratch = [
-    ...image.runtimeFolders.filter(isFree),
-    ...declared.filter((path) => !volumes.includes(path)),
-  ]
+  const { privateLayer, dataFiles = [] } = run
+  const links = [...new Set(dataFiles.map(absolute))]
+    .filter((file) => !isWithin(file, [...dataPaths, ...volumes]))
+    .map((at) => ({ at, to: posix.join(dataFileMounts, dataFolderName(at), posix.basename(at)) }))
+  // The engine's list of changes omits volumes, so a database in the home folder would be missed.
+  const usual = privateLayer
+    ? { folders: [], caches: image.runtimeFolders.includes("/tmp") ? [] : ["/tmp"] }
+    : { folders: image.runtimeFolders, caches: image.missingCaches }
+  const scratch = [...usual.folders.filter(isFree), ...declared.filter((path) => !volumes.includes(path))]
   const port = portOf(image, run.env.PORT)
   return {
     uid: image.uid,
@@ -43,7 +51,8 @@ export function planOf(image: ImageLayout, run: RunPolicy): ImagePlan {
       user: image.user,
       isRoot: image.uid === 0,
       scratch: [...new Set(scratch)],
-      caches: image.missingCaches.filter((path) => isFree(path) && !isWithin(path, scratch)),
+      caches: usual.caches.filter((path) => isFree(path) && !isWithin(path, scratch)),
+      ...(privateLayer && { layer: { links } }),
     },
     data: [...data, ...volumes],
     volumes,
@@ -67,7 +76,11 @@ function commandOf(
   start: string,
   port: number,
 ): readonly string[] {
-  if (start !== "") return [...(hasWrapper ? entrypoint : []), ...wordsOf(start, port)]
+  if (start !== "") {
+    const { words, isWhole } = literalWordsOf(start, port)
+    const needsWrapper = hasWrapper && !entrypoint.every((word, i) => word === words[i])
+    return [...(needsWrapper ? entrypoint : []), ...(isWhole ? words : wordsOf(start, port))]
+  }
   if (entrypoint.length + cmd.length > 0) return [...entrypoint, ...cmd]
   throw new Error("the image has neither CMD nor ENTRYPOINT; add one to the Dockerfile, or set start")
 }

@@ -202,6 +202,51 @@ CMD chown -R web /srv/state && exec setpriv --reuid=web --regid=web --clear-grou
     await expectOnlyChangeIsDetected("shop-2")
   })
 
+  it("discards a private layer, but keeps a data file and copies other files that may be users'", async () => {
+    const image = await build(
+      `RUN echo -n seed > notes.db && mkdir -p uploads /home/web && : > uploads/.keep && chown -R web /app /home/web
+USER web
+CMD ["node", "server.js"]`,
+    )
+    const run = { privateLayer: true, dataFiles: ["notes.db", "/app/new/shop.db"] } as const
+    await start("wiki-1", image, run, "wiki")
+    expect(await send("wiki-1", "/app/notes.db")).toBe("seed")
+    for (const file of ["/app/notes.db", "/app/new/shop.db", "/home/web/.npmrc"])
+      expect(await send("wiki-1", `${file}?write=one`), file).toBe("one")
+    expect(await compute.layer?.("wiki-1")).toEqual({ isRewritten: false, data: [] })
+
+    for (const file of ["/app/server.js", "/app/uploads/a.png", "/home/web/wiki.db"])
+      expect(await send("wiki-1", `${file}?write=one`), file).toBe("one")
+    await expectOnlyChangeIsDetected("wiki-1")
+    await compute.stop("wiki-1", slowMinute, signal)
+    expect(await compute.layer?.("wiki-1")).toEqual({
+      isRewritten: true,
+      data: [
+        { path: "/app/uploads", isFile: false, isDatabase: false },
+        { path: "/home/web/wiki.db", isFile: true, isDatabase: true },
+      ],
+    })
+    await compute.forget("wiki-1")
+    expect(await found("wiki-1")).toBeUndefined()
+
+    await start("wiki-2", image, { ...run, isDisposable: true }, "wiki")
+    expect(await send("wiki-2", "/app/server.js")).toBe(server)
+    expect(await send("wiki-2", "/app/notes.db")).toBe("one")
+    expect(readFileSync(join(engine.data, "wiki/prod/__app__new__shop.db/shop.db"), "utf8")).toBe("one")
+    const { folder } = await until("the copy", () => compute.unkeptFiles?.().find(({ copy }) => copy)?.copy)
+    for (const file of ["__app__uploads/a.png", "__home__web__wiki.db/wiki.db"])
+      expect(readFileSync(join(folder, file), "utf8")).toBe("one")
+    await until("the removal", () => !engine.command("ps", "--all").includes("wiki-1"))
+  })
+
+  it("has the whole log of a container when it reports that it has exited at once", async () => {
+    const dir = engine.folder()
+    compute = computeOn(engine, dir)
+    await start("papi-1", engine.digest, { start: "mkdir /app/public" })
+    await until("the exit", async () => (await found("papi-1"))?.exit)
+    expect(readFileSync(join(dir, "logs", "papi-1.log"), "utf8")).toContain("Read-only file system")
+  })
+
   it("does not keep a VOLUME that holds the code", async () => {
     const image = await build('VOLUME /app\nCMD ["node", "server.js"]')
     await expect(start("papi-1", image)).rejects.toThrow("run: { writable: /app }")

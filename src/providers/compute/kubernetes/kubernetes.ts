@@ -118,7 +118,7 @@ class KubernetesCompute implements Compute {
   }
 
   async stop(id: string, grace: number, signal: AbortSignal): Promise<void> {
-    const { pods, logs, claim, parts } = this.#namespace
+    const { pods, logs, claim } = this.#namespace
     await pods.all(signal)
     const pod = this.#podOf(checked(id, true))
     const before = this.#stateOf(id)
@@ -127,7 +127,7 @@ class KubernetesCompute implements Compute {
     const { name, uid } = pod.metadata
     if (before.kind === "ended" && before.isGone) {
       logs.follow(id, name)
-      return logs.copied(id, parts.clock)
+      return logs.copied(id)
     }
     await claim.check(undefined, signal)
     this.#stopping.add(id)
@@ -142,7 +142,7 @@ class KubernetesCompute implements Compute {
       Number.POSITIVE_INFINITY,
       signal,
     )
-    await logs.copied(id, parts.clock)
+    await logs.copied(id)
   }
 
   async list(signal: AbortSignal): Promise<readonly RunningInstance[]> {

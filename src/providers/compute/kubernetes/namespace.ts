@@ -46,7 +46,7 @@ export class Namespace {
     this.pods = ObjectCache.of(parts, "pods", `${agentLabel}=${key}`, Pod)
     this.claim = new NamespaceClaim(api, key)
     this.output = new PodOutput(api, clock, (pod) => outputStateOf(this.pods.get(pod)))
-    this.logs = new ContainerLogs(parts.dir, this.output)
+    this.logs = new ContainerLogs(parts.dir, this.output, parts.clock)
     this.permissions = new Permissions(api, clock, api.namespace, agentPermissions.groups)
   }
 

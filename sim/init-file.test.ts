@@ -4,7 +4,7 @@ import { expect, it } from "vitest"
 import { isMap, isScalar, isSeq, parseDocument } from "yaml"
 import { type Described, pipelineFile } from "../src/tools/init/pipeline-file.ts"
 import { generateWithDefaults } from "./generate-defaults.ts"
-import { declarable, initFile } from "./init-file.ts"
+import { declarable, declarableImages, initFile } from "./init-file.ts"
 
 type Values = {
   readonly [Field in keyof Required<Described>]: readonly [Described[Field], ...Described[Field][]]
@@ -13,7 +13,15 @@ type Values = {
 /** The values of everything that `init` can find, the plainest first. A new field must be added to compile. */
 const values: Values = {
   app: ["papi"],
-  start: ["node server.js", { static: "dist" }, { dockerfile: "Dockerfile" }],
+  start: ["node server.js", { static: "dist" }, { dockerfile: "Dockerfile", context: "web", target: "app" }],
+  by: [undefined, "compose.yaml"],
+  sources: [undefined],
+  leftOut: [undefined, ["a proxy"]],
+  examples: [undefined],
+  programs: [undefined, ["bin"]],
+  buildLoadsSettings: [undefined],
+  dataFiles: [undefined, ["/app/shop.db"]],
+  imageServices: [undefined, declarableImages],
   ports: [[8101, 8102]],
   env: [{}, { NODE_ENV: "production" }],
   test: [undefined, "npm test"],
@@ -25,7 +33,7 @@ const values: Values = {
   root: [undefined, ".."],
   folder: [undefined, "web"],
   packages: [undefined, ["ui"]],
-  declaredStart: [undefined, "npm start"],
+  listen: [undefined, { options: ["--port $PORT"] }],
   isConjecture: [undefined, true],
   release: [undefined, "migrate"],
   otherReleases: [undefined, ["upgrade"]],
@@ -37,13 +45,13 @@ const values: Values = {
     ],
   ],
   exports: [undefined, { HOST: "$HOSTNAME" }],
-  build: [undefined, "npm ci"],
-  afterBuild: [undefined, ["collect"]],
+  build: [undefined, [{ run: "npm ci" }]],
+  afterBuild: [undefined, [{ run: "collect" }]],
   buildEnv: [undefined, { CI: "1" }],
   buildConfig: [undefined, ["LEVEL"]],
   variables: [undefined, ["API_KEY"]],
   guessedVariables: [undefined, ["API_KEY"]],
-  services: [undefined, [{ name: "postgresql", variables: [], fixedIn: "code" }], declarable],
+  services: [undefined, [{ name: "postgresql", variables: [], isFixed: true }], declarable],
   externalBecause: [undefined, "of --no-services"],
   engineFor: [undefined],
   health: [undefined, "/", "/up"],
@@ -61,7 +69,6 @@ const values: Values = {
     { services: [], env: {} },
     { services: ["postgresql"], env: { DATABASE_URL: "{{postgresql}}" } },
   ],
-  adapt: [undefined, (command) => command],
   doubts: [undefined, ["it may not listen"]],
 }
 

@@ -1,4 +1,5 @@
 import { parse, stringify } from "yaml"
+import { placeholder } from "../src/core/model/services.ts"
 import { type Described, pipelineFile } from "../src/tools/init/pipeline-file.ts"
 import type { AppPlan, InitPlan, Trait } from "./scenario.ts"
 
@@ -10,6 +11,19 @@ export const declarable: Described["services"] = [
   { name: "redis", variables: [{ name: "REDIS_URL", part: "url" }] },
 ]
 
+/** Only a Compose file leads to one, so a project gets it if it also has an image. */
+export const declarableImages: Described["imageServices"] = [
+  {
+    name: "search",
+    image: "search:1",
+    port: 7700,
+    volumes: ["/data"],
+    env: { KEY: placeholder("password") },
+    args: ["--quiet"],
+    variables: { SEARCH_URL: placeholder("url") },
+  },
+]
+
 /** The facts that `init` finds in a project with each trait. */
 const findings: Readonly<Record<Trait, Partial<Described>>> = {
   migrates: { release: releaseCommand },
@@ -19,7 +33,7 @@ const findings: Readonly<Record<Trait, Partial<Described>>> = {
     explore: { services: ["postgresql"], env: { DATABASE_URL: "{{postgresql}}" } },
   },
   "declares-services": { services: declarable },
-  builds: { root: "..", build: "npm ci", buildEnv: { CI: "1" }, buildConfig: ["LEVEL"] },
+  builds: { root: "..", build: [{ run: "npm ci" }], buildEnv: { CI: "1" }, buildConfig: ["LEVEL"] },
   tests: { test: "node test.js", browser: true },
   "needs-settings": {
     env: { NODE_ENV: "production" },
@@ -29,7 +43,7 @@ const findings: Readonly<Record<Trait, Partial<Described>>> = {
     drift: "report",
     readsForwardedFor: true,
   },
-  image: { start: { dockerfile: "Dockerfile" } },
+  image: { start: { dockerfile: "Dockerfile", context: "web", target: "app" }, dataFiles: ["/app/shop.db"] },
   static: { start: { static: "dist" } },
   worker: { worker: { isSingleton: false } },
 }
@@ -50,7 +64,6 @@ function projectOf({ name, strategy, sandbox, procfile }: AppPlan, traits: reado
   const plain: Described = {
     app: name,
     start: "node server.js",
-    build: undefined,
     env: {},
     health: undefined,
     test: undefined,
@@ -65,7 +78,9 @@ function projectOf({ name, strategy, sandbox, procfile }: AppPlan, traits: reado
       ],
     }),
   }
-  const fixed = sandbox === false && { services: [{ name: "postgresql", variables: [], fixedIn: "code" }] }
-  const project: Described = Object.assign(plain, ...traits.map((trait) => findings[trait]), fixed)
+  const fixed = sandbox === false && { services: [{ name: "postgresql", variables: [], isFixed: true }] }
+  const composed = traits.includes("image") &&
+    traits.includes("declares-services") && { imageServices: declarableImages }
+  const project: Described = Object.assign(plain, ...traits.map((trait) => findings[trait]), composed, fixed)
   return project.worker ? { ...project, worker: { isSingleton } } : project
 }

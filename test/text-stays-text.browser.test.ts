@@ -317,7 +317,14 @@ describe("user-supplied text stays text", () => {
 
   it("in generated YAML", async () => {
     holds((text) => {
-      const described = { app: text, start: text, env: { KEY: text }, build: text, health: text, test: text }
+      const described = {
+        app: text,
+        start: text,
+        env: { KEY: text },
+        build: [{ run: text }],
+        health: text,
+        test: text,
+      }
       const { app, start, run, build, test } = parse(pipelineFile({ ...described, ports: [1, 2] }))
       expect({ app, start, run, build: build.command, test }).toEqual({
         app: text,

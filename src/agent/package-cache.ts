@@ -16,7 +16,11 @@ const kinds = [
     locks: ["package-lock.json", "npm-shrinkwrap.json", "yarn.lock", "pnpm-lock.yaml", "bun.lock"],
     others: ["package.json", ".npmrc", ".yarnrc.yml"],
   },
-  { folder: ".packages", locks: ["requirements.txt", "pyproject.toml"], others: [] },
+  {
+    folder: ".packages",
+    locks: ["requirements.txt", "pyproject.toml", "uv.lock", "poetry.lock", "Pipfile", "Pipfile.lock"],
+    others: [],
+  },
 ] as const
 
 type Build = Pick<Extract<JobSpec, { kind: "build" }>, "command" | "output" | "folder">

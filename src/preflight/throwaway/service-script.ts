@@ -13,11 +13,9 @@ import { standInName } from "./stand-ins.ts"
 
 export type ServiceRequest = {
   readonly name: ServiceName
-  /** Databases and users that the application expects besides the stand-in. The first database gets `sql`. */
+  /** Databases and users that the application expects besides the stand-in. */
   readonly databases?: readonly string[] | undefined
   readonly users?: readonly string[] | undefined
-  /** Statements to run before the application starts. One that fails does not stop the others. */
-  readonly sql?: string | undefined
 }
 
 /** A running server, by its folder on this machine. */
@@ -35,7 +33,7 @@ const isPlainName = (name: string): boolean => /^\w[\w.-]{0,62}$/.test(name)
 
 /** Prepares the folder of a server that accepts any login, and returns the script that runs it. */
 export async function prepareService(folder: string, request: ServiceRequest): Promise<Script> {
-  const { name, sql: statements = "" } = request
+  const { name } = request
   const { server, socket, sql }: Service = services[name]
   const databases = [...(request.databases ?? []).filter(isPlainName), standInName]
   const users = [...(request.users ?? []).filter(isPlainName), standInName]
@@ -43,15 +41,13 @@ export async function prepareService(folder: string, request: ServiceRequest): P
     ...users.map((user) => sql?.createUser?.(user)),
     ...databases.map((database) => sql?.createDatabase(database)),
   ]
-  for (const [file, text] of Object.entries({ "create.sql": creations.join("\n"), "load.sql": statements })) {
-    await writeFile(join(folder, file), text)
-    await chmod(join(folder, file), 0o644)
-  }
+  await writeFile(join(folder, "create.sql"), creations.join("\n"))
+  await chmod(join(folder, "create.sql"), 0o644)
   const client = sql ? `${sql.client} ${sql.systemDatabase}` : "true"
   const command = commandFor(name, {
     server,
     probe: `[ -S "$SOCKETS/${socket}" ] && ${client}`,
-    prepare: `${sql ? `${client} <"$SOCKETS/create.sql"; ${sql.client} ${databases[0]} <"$SOCKETS/load.sql"` : ""}
+    prepare: `${sql ? `${client} <"$SOCKETS/create.sql"` : ""}
 chmod 777 "$SOCKETS/${socket}"`,
     client: sql && `${sql.client} ${databases[0]}`,
   })

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs"
 import { dirname, join, relative } from "node:path"
-import { guessesFor } from "./detect.ts"
+import { guessFor } from "./detect.ts"
 import { type Project, projectIn } from "./project.ts"
 import { packagesOf } from "./workspace.ts"
 
@@ -18,8 +18,7 @@ export function buildRootOf(own: string): BuildRoot | undefined {
     if (!isTop && !["package.json", "pnpm-workspace.yaml"].some((name) => existsSync(join(at, name))))
       continue
     const [project, folder] = [projectIn(at), relative(at, own)]
-    const needsSibling = (): boolean =>
-      guessesFor(project, undefined, folder).some(({ packages }) => packages?.length)
+    const needsSibling = (): boolean => Boolean(guessFor(project, undefined, folder)?.packages?.length)
     if (packagesOf(project).includes(folder) || (at === dirname(own) && needsSibling()))
       return { project, root: relative(own, at), folder }
   }

@@ -5,11 +5,12 @@ import { publishedSchema } from "../../config/published-schema.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { safe } from "../../lib/terminal.ts"
 import { copiedData } from "./copied-data.ts"
-import type { InitOptions } from "./describe-project.ts"
-import type { Guess } from "./guess.ts"
+import type { Description, InitOptions } from "./describe-project.ts"
 import { nextSteps } from "./next-steps.ts"
+import type { Plan } from "./plan.ts"
+import { provideConfiguration } from "./production-env.ts"
 import { catalogOf } from "./variables/catalog.ts"
-import { checklist } from "./variables/checklist.ts"
+import { checklist, configurationLines } from "./variables/checklist.ts"
 import { scopeOf } from "./variables/configuration.ts"
 
 /** Editors read it for completion. A hidden file is never served as part of a static site. */
@@ -21,6 +22,15 @@ export function addInitCommand(program: Command): void {
   program
     .command("init")
     .description("Create immunity.yaml for the project in this folder, and check it in a trial run")
+    .option("--check", "try the existing immunity.yaml, and name the next thing that it lacks")
+    .option(
+      "--from <file>",
+      "the Compose file or Dockerfile to deploy (a.yml,b.yml merges two), or source for neither",
+    )
+    .option("--service <name>", "the service of the Compose file that receives the web traffic")
+    .option("--dockerfile <file>", "the Dockerfile of that service's published image")
+    .option("--database <engine>", "without a Compose file: postgresql, mysql, mongodb or sqlite")
+    .option("--data <folders>", "the undeclared folders that hold users' files, separated by commas, or none")
     .option("--app <name>", "the application's name (default: the folder's name)")
     .option("--start <command>", "the start command, which must listen on $PORT")
     .option("--test <command>", "the test command, which receives $IMMUNITY_URL")
@@ -35,40 +45,74 @@ export function addInitCommand(program: Command): void {
     .action(init)
 }
 
-async function init(options: InitOptions & { readonly explore: boolean }): Promise<void> {
-  if (existsSync("immunity.yaml"))
-    throw new Stop(exit.usage, "immunity.yaml already exists and was not changed; delete it to start again")
+async function init(
+  options: InitOptions & { readonly explore: boolean; readonly check?: boolean },
+): Promise<void> {
+  const exploration = options.explore ? "try" : "none"
+  const print = (lines: readonly string[]): void => void process.stdout.write(`${safe(lines.join("\n"))}\n`)
   // Every local command declares this one, and should not wait for the code of the trial.
-  const { describeProject } = await import("./describe-project.ts")
-  const {
-    app,
-    own,
-    project,
-    file,
-    found,
-    verdict,
-    works = false,
-  } = await describeProject(options, options.explore ? "try" : "none")
+  if (options.check) {
+    const flags = [
+      "from",
+      "service",
+      "dockerfile",
+      "database",
+      "data",
+      "app",
+      "start",
+      "test",
+      "build",
+    ] as const
+    const flag = options.trial ? flags.find((name) => options[name] !== undefined) : "no-trial"
+    if (flag)
+      throw new Stop(
+        exit.usage,
+        `--check tries immunity.yaml as it is; remove --${flag}, and edit the file instead`,
+      )
+    const checked = await (await import("./check-file.ts")).checkFile(options, exploration)
+    print([
+      ...checked.verdict,
+      ...checked.plan.notes.map((note) => `! ${note}`),
+      ...configuration(checked, false),
+    ])
+    if (!checked.works) process.exitCode = exit.undecided
+    return
+  }
+  if (existsSync("immunity.yaml"))
+    throw new Stop(
+      exit.usage,
+      "immunity.yaml already exists and was not changed; try it with immunity init --check, or delete it to start again",
+    )
+  const description = await (await import("./describe-project.ts")).describeProject(options, exploration)
+  const { app, own, project, file, plan, verdict, choices, works = false } = description
   writeFileSync("immunity.yaml", `# yaml-language-server: $schema=${schemaFile}\n${file}`)
   writeFileSync(schemaFile, `${JSON.stringify(publishedSchema())}\n`)
   const notes = [
-    ...found.notes,
-    ...(found.doubts ?? []),
-    ...(found.isFrontend && "problem" in findBrowser() ? [enableBrowserCheck] : []),
+    ...plan.notes,
+    ...(plan.doubts ?? []),
+    ...(plan.isFrontend && "problem" in findBrowser() ? [enableBrowserCheck] : []),
   ]
-  const lines = [
-    `Created immunity.yaml${found.by === "" ? "" : ` from ${found.by}`}.`,
+  print([
+    `Created immunity.yaml${plan.by === "" ? "" : ` from ${plan.by}`}.`,
+    ...choices,
+    ...(plan.leftOut?.length ? ["Left out:", ...plan.leftOut.map((part) => `  ${part}`)] : []),
     ...verdict,
-    ...(found.release === undefined ? [] : [whatIsCopied(found)]),
+    ...(plan.release === undefined ? [] : [whatIsCopied(plan)]),
     ...notes.map((note) => `! ${note}`),
-    ...checklist(found, catalogOf(scopeOf(project, found)), works),
-    nextSteps(own, app, found),
-  ]
-  process.stdout.write(`${safe(lines.join("\n"))}\n`)
+    ...checklist(plan, catalogOf(scopeOf(project, plan), plan), works),
+    ...configuration(description, true),
+    nextSteps(own, app, plan),
+  ])
 }
 
-function whatIsCopied(found: Guess): string {
-  const copied = copiedData(found)
+const configuration = (
+  { plan, project, port }: Omit<Description, "file">,
+  mayWrite: boolean,
+): readonly string[] =>
+  provideConfiguration(configurationLines(plan, catalogOf(scopeOf(project, plan), plan), port), mayWrite)
+
+function whatIsCopied(plan: Plan): string {
+  const copied = copiedData(plan)
   return "what" in copied
     ? `Each migration is first tried on a copy of ${copied.what}, and a snapshot from before it stays on the server for 7 days. To turn that off, remove release.copy.`
     : `Migrations get no trial and no snapshot, because ${copied.notCopiedBecause}. If that changes, set release.copy to true.`

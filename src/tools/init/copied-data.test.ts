@@ -1,10 +1,10 @@
 import { expect, it } from "vitest"
 import { copiedData } from "./copied-data.ts"
-import { found } from "./detect.fixture.ts"
-import type { Guess, ServiceUse } from "./guess.ts"
+import { planFor } from "./detect.fixture.ts"
 import { pipelineFile } from "./pipeline-file.ts"
+import type { Plan, ServiceUse } from "./plan.ts"
 
-const app: Guess = {
+const app: Plan = {
   by: "",
   start: "node .",
   release: "migrate",
@@ -16,10 +16,10 @@ const app: Guess = {
 const server = (name: ServiceUse["name"]): ServiceUse => ({ name, variables: [{ name: "URL", part: "url" }] })
 const sqlite = { data: ["data"], hasSqlite: true }
 
-it.each<[string, Partial<Guess>, boolean]>([
+it.each<[string, Partial<Plan>, boolean]>([
   ["PostgreSQL", { services: [server("redis"), server("postgresql")] }, true],
   ["SQLite", { ...sqlite, services: [server("redis")] }, true],
-  ["PostgreSQL at a fixed address", { services: [{ ...server("postgresql"), fixedIn: "code" }] }, false],
+  ["PostgreSQL at a fixed address", { services: [{ ...server("postgresql"), isFixed: true }] }, false],
   ["MySQL beside a SQLite file", { ...sqlite, services: [server("mysql")] }, false],
   ["MongoDB", { services: [server("mongodb")] }, false],
   ["uploads", { data: ["uploads"] }, false],
@@ -31,7 +31,7 @@ it.each([
   ["storage/production.sqlite3", true],
   ["shop_production", undefined],
 ])("reads the Rails database %s without a trial", (database, hasSqlite) => {
-  const rails = found({
+  const rails = planFor({
     "config/application.rb": "class Application < Rails::Application",
     "config/database.yml": `test:\n  database: storage/test.sqlite3\nproduction:\n  database: ${database}\n`,
   })

@@ -1,15 +1,15 @@
 import { services } from "../../services/engines.ts"
-import type { Guess } from "./guess.ts"
+import type { Plan } from "./plan.ts"
 
 /** The data that `release.copy` would protect, or the reason to leave it out. */
 export type CopiedData = { readonly what: string } | { readonly notCopiedBecause: string }
 
 /** With `release.copy`, a migration that cannot be copied waits for an acceptance, so it needs evidence that it can. */
-export function copiedData({ services: uses = [], data = [], hasSqlite }: Guess): CopiedData {
+export function copiedData({ services: uses = [], data = [], hasSqlite }: Plan): CopiedData {
   const server = uses.find(({ name }) => name !== "redis")
   if (server && server.name !== "postgresql")
     return { notCopiedBecause: `${services[server.name].title} cannot be copied` }
-  if (server && (server.fixedIn !== undefined || server.variables.length === 0))
+  if (server && (server.isFixed || server.variables.length === 0))
     return { notCopiedBecause: "no variable holds the address of the database at run time" }
   const copied = [
     ...(server ? ["the PostgreSQL database"] : []),

@@ -1,22 +1,25 @@
 import { basename, resolve } from "node:path"
-import { isCancel, text } from "@clack/prompts"
 import { findBrowser } from "../../browser/find-browser.ts"
 import { readPolicy } from "../../config/read-policy.ts"
 import type { Policy } from "../../core/model/policy.ts"
+import { engineSocket } from "../../installation/local-providers.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { buildRootOf } from "./build-root.ts"
+import { installedCompose } from "./compose/read.ts"
 import { copiedData } from "./copied-data.ts"
-import { guessesFor, withoutGuess } from "./detect.ts"
+import { fromSource, planOf } from "./declared-plan.ts"
+import { withoutGuess } from "./detect.ts"
 import { freePair } from "./free-addresses.ts"
-import type { Guess } from "./guess.ts"
 import { packageProblem } from "./package-json.ts"
 import { pipelineFile } from "./pipeline-file.ts"
-import { type Project, projectIn } from "./project.ts"
+import type { Plan } from "./plan.ts"
+import { git, type Project, projectIn } from "./project.ts"
+import { type Flag, Questions } from "./questions.ts"
 import { engineFor } from "./service-engine.ts"
-import { type Choice, chooseByTrial, chooseWithoutTrial } from "./trial/choice.ts"
+import { type Choice, chooseByTrial } from "./trial/choice.ts"
 import type { TrialOptions } from "./trial/trial.ts"
 
-export type InitOptions = {
+export type InitOptions = Readonly<Partial<Record<Flag, string>>> & {
   readonly app?: string
   readonly start?: string
   readonly test?: string
@@ -32,6 +35,10 @@ export type Description = Choice & {
   readonly own: Project
   readonly project: Project
   readonly file: string
+  /** The port of production. */
+  readonly port: number
+  /** The questions that a guess has answered. */
+  readonly choices: readonly string[]
 }
 
 /** Finds out how to run the project in the working folder. */
@@ -57,62 +64,76 @@ export async function describeProject(
     ports: await freePair(app),
   } as const
   const hasBrowser = "executable" in findBrowser()
-  const fileOf = (found: Guess): string => {
-    const copied = copiedData(found)
-    const browser = found.isFrontend && hasBrowser && !found.explore
+  const fileOf = (plan: Plan): string => {
+    const copied = copiedData(plan)
+    const browser = plan.isFrontend && hasBrowser && !plan.explore
     return pipelineFile({
-      ...found,
+      ...plan,
       ...settings,
       browser,
       ...("what" in copied ? { copiesData: true } : copied),
     })
   }
-  const policyOf = (found: Guess): Policy | string => {
-    const read = readPolicy(fileOf(found), { file: "immunity.yaml" })
+  const policyOf = (plan: Plan): Policy | string => {
+    const read = readPolicy(fileOf(plan), { file: "immunity.yaml" })
     return "problems" in read ? (read.problems[0]?.message ?? "") : read.policy
   }
-  const withBuild = (found: Guess): Guess => ({
-    ...found,
-    build: (options.build ?? found.build) || undefined,
-  })
-  const guesses = await guessesOf(project, options.start, folder)
-  const externalBecause = options.services === false ? "of --no-services" : undefined
-  const [first, ...others] = guesses.map((found) => withBuild({ ...found, root, externalBecause }))
-  const fallback = withBuild(withoutGuess(own))
-  const invalid = policyOf(first ?? fallback)
+  const engine = await engineSocket()
+  const questions = new Questions(options, Boolean(process.stdin.isTTY && process.stdout.isTTY))
+  const planWith = (start: string | undefined): Promise<Plan | undefined> =>
+    planOf(project, {
+      ask: questions.ask,
+      names: [app, basename(resolve(root ?? ".")), git("config", "remote.origin.url") ?? ""],
+      hasEngine: engine !== undefined,
+      resolve: installedCompose(resolve(root ?? ".")),
+      start,
+      folder,
+    })
+  let declared = await planWith(options.start)
+  const start = !declared && (await questions.askForStart())
+  if (start) declared = await planWith(start)
+  questions.refuseUnusedFlags(declared?.by || fromSource)
+  const plan = withFlags(declared ? { ...declared, root } : withoutGuess(own), options)
+  const invalid = policyOf(plan)
   if (typeof invalid === "string")
     throw new Stop(exit.usage, `nothing was written, because the file would be invalid: ${invalid}`)
-  const choice: Choice = !first
-    ? { found: fallback, verdict: [] }
-    : options.trial
-      ? await chooseByTrial([first, ...others], fallback, {
-          app,
-          folder: resolve(root ?? "."),
-          project,
-          policyOf,
-          isIsolated: !options.trialNetwork,
-          isStartGiven: options.start !== undefined,
-          exploration,
-        })
-      : chooseWithoutTrial([first, ...others])
-  return { ...choice, app, own, project, file: fileOf(choice.found) }
+  const trial = {
+    app,
+    folder: resolve(root ?? "."),
+    project,
+    policyOf,
+    engine,
+    isIsolated: !options.trialNetwork,
+    exploration,
+  }
+  const choice = declared && options.trial ? await chooseByTrial(plan, trial) : { plan, verdict: [] }
+  return {
+    ...choice,
+    app,
+    own,
+    project,
+    file: fileOf(choice.plan),
+    port: settings.ports[1],
+    choices: questions.choices,
+  }
 }
 
-/** Prompts for the start command if nothing in the project suggests one. */
-async function guessesOf(
-  project: Project,
-  start: string | undefined,
-  folder: string | undefined,
-): Promise<readonly Guess[]> {
-  const guesses = guessesFor(project, start, folder)
-  if (guesses.length > 0 || !process.stdin.isTTY || !process.stdout.isTTY) return guesses
-  const usual = "node server.js"
-  const input = await text({
-    message: "Which command starts the application? It must listen on $PORT.",
-    placeholder: usual,
-  })
-  if (isCancel(input)) throw new Stop(exit.interrupted, "cancelled; nothing was written")
-  return input ? guessesFor(project, input, folder) : []
+function withFlags(plan: Plan, { build, services }: InitOptions): Plan {
+  const notes = (plan.imageServices ?? []).map(
+    ({ name }) => `provide ${name} yourself, because of --no-services`,
+  )
+  return {
+    ...plan,
+    ...(build !== undefined && {
+      build: build ? [{ run: build }] : [],
+      sources: { ...plan.sources, build: "--build" },
+    }),
+    ...(services === false && {
+      externalBecause: "of --no-services",
+      imageServices: [],
+      notes: [...plan.notes, ...notes],
+    }),
+  }
 }
 
 /** A valid name, from the folder or else from the package. */

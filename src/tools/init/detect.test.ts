@@ -1,31 +1,32 @@
 import { describe, expect, it } from "vitest"
-import { found } from "./detect.fixture.ts"
+import { commandsFor, planFor } from "./detect.fixture.ts"
 import { pipelineFile } from "./pipeline-file.ts"
 
 const listens = 'http.createServer(answer).listen(process.env.PORT ?? 3000)\napp.get("/healthz", well)\n'
 
 describe("a project of Node", () => {
   it("needs nothing installed or built where it has no dependencies", () => {
-    const known = found({ "package.json": { scripts: { start: "node server.js" } }, "server.js": listens })
-    expect(known).toMatchObject({ start: "node server.js", build: undefined, health: "/healthz", notes: [] })
+    const known = commandsFor({
+      "package.json": { scripts: { start: "node server.js" } },
+      "server.js": listens,
+    })
+    expect(known).toMatchObject({ start: "npm start", build: undefined, health: "/healthz", notes: [] })
   })
 
   it("installs by its lock file, builds by its script, and keeps what only its build needs", () => {
     const scripts = { start: "next-page start", build: "next-page build" }
-    const known = found({
+    const known = commandsFor({
       "package.json": { scripts, dependencies: { "next-page": "1" }, devDependencies: { tsc: "1" } },
       "yarn.lock": "",
-      "node_modules/next-page/package.json": { bin: { "next-page": "bin/next.js" } },
-      "node_modules/next-page/bin/next.js": "listen(process.env.PORT)",
     })
     expect(known).toMatchObject({
-      start: "node_modules/.bin/next-page start",
+      start: "npm start",
       build: "test -d node_modules || yarn install --frozen-lockfile && npm run build",
     })
   })
 
   it("does not build again what was built and committed, nor prepare what only its developers need", () => {
-    const known = found({
+    const known = commandsFor({
       "package.json": {
         scripts: { start: "node dist/main.js", build: "bundle", prepare: "install-hooks" },
         dependencies: { express: "4" },
@@ -39,26 +40,24 @@ describe("a project of Node", () => {
   })
 
   it.each([
-    ["a variable of its own", "listen(process.env.SHOP_PORT || 3000)", "SHOP_PORT=$PORT node server.js"],
-    ["an option", 'program.option("--port <port>")', "node server.js --port $PORT"],
-    ["the usual variable, taken apart", "const { PORT = 1 } = process.env", "node server.js"],
+    ["a variable of its own", "listen(process.env.SHOP_PORT || 3000)", "export SHOP_PORT=$PORT; npm start"],
+    ["an option", 'program.option("--port <port>")', "npm start -- --port $PORT"],
+    ["the usual variable, taken apart", "const { PORT = 1 } = process.env", "npm start"],
   ])("receives its port through %s", (_, source, start) => {
-    const known = found({ "package.json": { scripts: { start: "node server.js" } }, "server.js": source })
+    const known = commandsFor({
+      "package.json": { scripts: { start: "node server.js" } },
+      "server.js": source,
+    })
     expect(known).toMatchObject({ start, doubts: [] })
   })
 
-  it("receives its port and host through the options of the command that it installs", () => {
-    const known = found({
-      "package.json": { scripts: { start: "mock --port 3000 data.json" }, dependencies: { "mock-api": "1" } },
-      "data.json": "{}",
-      "node_modules/mock-api/package.json": { bin: { mock: "cli.js" } },
-      "node_modules/mock-api/cli.js": "options({\n  port: {},\n  host: { default: 'localhost' }\n})",
-    })
-    expect(known?.start).toBe("node_modules/.bin/mock --port $PORT data.json --host $" + "{HOST:-127.0.0.1}")
+  it("overrides the fixed port of its script", () => {
+    const known = commandsFor({ "package.json": { scripts: { start: "mock -p 3000 data.json" } } })
+    expect(known?.start).toBe("npm start -- -p $PORT")
   })
 
   it("gets a warning if it ignores PORT", () => {
-    const known = found({
+    const known = commandsFor({
       "package.json": { main: "server.js" },
       "server.js": "var PORT = 3000\napp.listen(3000)",
     })
@@ -69,35 +68,37 @@ describe("a project of Node", () => {
 
   it("listens at 127.0.0.1 where it asks for localhost", () => {
     const server = (host: string) =>
-      found({ "package.json": {}, "server.js": `listen(process.env.PORT, ${host})` })
-    expect(server('process.env.HOST || "localhost"')?.start).toMatch(/^HOST=.* node server.js$/)
-    expect(server('"localhost"')?.start).toBe("NODE_OPTIONS=--dns-result-order=ipv4first node server.js")
+      commandsFor({ "package.json": {}, "server.js": `listen(process.env.PORT, ${host})` })
+    expect(server('process.env.HOST || "localhost"')?.start).toMatch(/^export HOST=.*; node server.js$/)
+    expect(server('"localhost"')?.start).toBe(
+      "export NODE_OPTIONS=--dns-result-order=ipv4first; node server.js",
+    )
     expect(server('"0.0.0.0"')?.start).toBe("node server.js")
   })
 
   it("has its options handed on by npm, and all its packages, where its script is more than one command", () => {
-    const known = found({
+    const known = commandsFor({
       "package.json": { scripts: { start: "compile; node server.js" }, devDependencies: { compile: "1" } },
       "package-lock.json": "{}",
       "server.js": 'program.option("--port <port>")',
     })
-    expect(known?.start).toBe("npm run --ignore-scripts start -- --port $PORT")
+    expect(known?.start).toBe("npm start -- --port $PORT")
     expect(known?.build).toBe("test -d node_modules || npm ci")
   })
 
   it("is not read from a package.json that makes no sense", () => {
-    expect(found({ "package.json": { main: 5 }, Procfile: "web: ./run $PORT" })?.start).toBe("./run $PORT")
+    expect(commandsFor({ "package.json": { main: 5 }, Procfile: "web: ./run $PORT" })?.start).toMatch(
+      /; \.\/run \$PORT$/,
+    )
   })
 
-  it("runs without the tools that restart it for its developers", () => {
-    const start = (script: string) =>
-      found({ "package.json": { scripts: { start: script } }, "server.js": listens })?.start
-    expect(start("nodemon server.js")).toBe("node server.js")
-    expect(start("node --watch server.js")).toBe("node server.js")
-    expect(start("cross-env NODE_ENV=production node server.js")).toBe("node server.js")
-    expect(start("NODE_ENV=development PORT=3000 nodemon --watch src server.js")).toBe("node server.js")
-    expect(start("pm2 start server.js --name shop")).toBe("node server.js")
-  })
+  it.for(["nodemon server.js", "node --watch server.js", "pm2 start server.js"])(
+    "starts its server file instead of the script %j",
+    (start) => {
+      const known = commandsFor({ "package.json": { scripts: { start } }, "server.js": listens })
+      expect(known?.start).toBe("node server.js")
+    },
+  )
 })
 
 it.each([
@@ -106,12 +107,12 @@ it.each([
   ["the first thing that it serves, where it has no first page", 'app.get("/items", items)', "/items"],
 ])("checks a program without /healthz at %s", (_, routes, health) => {
   const source = `listen(process.env.PORT)\n${routes}`
-  expect(found({ "package.json": {}, "server.js": source })?.health).toBe(health)
+  expect(commandsFor({ "package.json": {}, "server.js": source })?.health).toBe(health)
 })
 
 describe("a project of another language", () => {
   it("of Python is installed beside its code and served by its own server", () => {
-    const known = found({
+    const known = commandsFor({
       "requirements.txt": "fastapi\nuvicorn\n",
       "shop/main.py": 'app = FastAPI()\n\n@app.get("/items")\ndef items(): ...\n',
     })
@@ -123,18 +124,23 @@ describe("a project of another language", () => {
     })
   })
 
-  it("of Python without requirements installs what its pyproject.toml lists", () => {
-    const build = (pyproject: string) => found({ "pyproject.toml": pyproject, "main.py": "" })?.build
-    const listed = `"uvicorn[standard]>=0.2", # serves\n  "tomli; python_version < '3.11'",\n`
-    expect(build(`[project]\ndependencies = [\n  ${listed}]\n`)).toBe(
-      "test -d .packages || python3 -m pip install --target .packages " +
-        "'uvicorn[standard]>=0.2' 'tomli; python_version < '\\''3.11'\\'''",
-    )
-    expect(build("[project]\nname = 'shop'\n")).toBeUndefined()
-  })
+  it.for([
+    ["uv.lock", "", /uv export --frozen --no-dev/],
+    ["poetry.lock", "", /; poetry export/],
+    ["Pipfile.lock", "", /; pipenv requirements/],
+    ["README", "[tool.poetry.dependencies]", /poetry lock >&2 && poetry export/],
+    ["README", "dependencies = []", /uv pip compile pyproject.toml/],
+  ] as const)(
+    "of Python with %s and %j lets its own tool list the packages",
+    ([lock, pyproject, command]) => {
+      const known = commandsFor({ [lock]: "", Pipfile: "", "pyproject.toml": pyproject, "main.py": "" })
+      expect(known?.build).toMatch(command)
+      expect(known?.notes.join().includes("no lock file")).toBe(lock === "README")
+    },
+  )
 
   it("of Go is built from the folder of its program", () => {
-    const known = found({
+    const known = commandsFor({
       "go.mod": "module shop",
       "cmd/shop/main.go":
         'package main\n\nvar port = os.Getenv("PORT")\nfunc main() { http.HandleFunc("/health", well) }',
@@ -144,23 +150,21 @@ describe("a project of another language", () => {
   })
 
   it("starts as its Procfile says", () => {
-    expect(found({ Procfile: "worker: x\nweb: ruby run.rb -p $PORT\n" })?.start).toBe("ruby run.rb -p $PORT")
-  })
-
-  it("is built from its Dockerfile", () => {
-    expect(found({ Dockerfile: "FROM x", "run.rb": "" })?.start).toEqual({ dockerfile: "Dockerfile" })
+    expect(commandsFor({ Procfile: "worker: x\nweb: ruby run.rb -p $PORT\n" })?.start).toBe(
+      "ruby run.rb -p $PORT",
+    )
   })
 
   it("may be started by a script with a usual name, but by no other", () => {
-    expect(found({ "start.sh": "#!/bin/sh", "deploy.sh": "#!/bin/sh" })).toMatchObject({
+    expect(commandsFor({ "start.sh": "#!/bin/sh", "deploy.sh": "#!/bin/sh" })).toMatchObject({
       start: "./start.sh",
       isConjecture: true,
     })
-    expect(found({ "deploy.sh": "#!/bin/sh" })).toBeUndefined()
+    expect(commandsFor({ "deploy.sh": "#!/bin/sh" })).toBeUndefined()
   })
 
   it("is not guessed at", () => {
-    expect(found({ "README.md": "A book." })).toBeUndefined()
+    expect(commandsFor({ "README.md": "A book." })).toBeUndefined()
   })
 })
 
@@ -210,7 +214,7 @@ it.each([
   ["Astro", packaged("@astrojs/node"), "dist/server/entry.mjs"],
   ["NestJS", packaged("@nestjs/core"), "dist/main.js"],
 ])("has a valid first guess for %s", (by, files, start) => {
-  expect(found(files)).toMatchObject({ by, start: expect.stringContaining(start) })
+  expect(commandsFor(files)).toMatchObject({ by, start: expect.stringContaining(start) })
 })
 
 it("keeps folders that a project reserves for uploads", () => {
@@ -221,7 +225,7 @@ it("keeps folders that a project reserves for uploads", () => {
     "storage/.keep": "",
     "data/seed.json": "",
   }
-  expect(found(files)?.data).toEqual(["public/uploads", "storage"])
+  expect(commandsFor(files)?.data).toEqual(["public/uploads", "storage"])
 })
 
 it("keeps a start command that the user specified", () => {
@@ -230,14 +234,14 @@ it("keeps a start command that the user specified", () => {
     "package-lock.json": "{}",
     "server.js": listens,
   }
-  expect(found(files, "node server.js --fast")).toMatchObject({
+  expect(commandsFor(files, "node server.js --fast")).toMatchObject({
     start: "node server.js --fast",
     build: "test -d node_modules || npm ci --omit=dev",
   })
 })
 
 it("maps every Procfile line to a key or a note", () => {
-  const known = found({
+  const known = commandsFor({
     "package.json": { scripts: { jobs: "node jobs.js" }, devDependencies: { knex: "3" } },
     "pnpm-lock.yaml": "",
     "server.js": listens,
@@ -247,7 +251,8 @@ it("maps every Procfile line to a key or a note", () => {
   expect(known).toMatchObject({
     build: "test -d node_modules || pnpm install --frozen-lockfile",
     start: expect.stringMatching(/export A=1; node server.js$/),
-    release: 'export PATH="$PWD/node_modules/.bin:$PATH"; knex migrate:latest',
+    release: "knex migrate:latest",
+    programs: ["node_modules/.bin"],
     processes: [
       { name: "worker", start: "npm run jobs", isSingleton: false },
       { name: "clock", start: "node clock.js", isSingleton: true },
@@ -257,12 +262,12 @@ it("maps every Procfile line to a key or a note", () => {
 })
 
 it("runs a Procfile without a web process as a worker", () => {
-  expect(found({ Procfile: "bot: ./bot" })).toMatchObject({ start: "./bot", worker: {}, processes: [] })
+  expect(commandsFor({ Procfile: "bot: ./bot" })).toMatchObject({ start: "./bot", worker: {}, processes: [] })
 })
 
 it.each([
   ["vite", "vite", 'build: { outDir: "www" }', { start: { static: "www" }, buildConfig: ["VITE_API"] }],
-  ["vite", "node server.js", "", { start: "node server.js" }],
+  ["vite", "node server.js", "", { start: "npm start" }],
   ["react-scripts", "react-scripts start", "", { start: { static: "build" } }],
   ["next", "next start", "output: 'export'", { start: { static: "out" } }],
   ["next", "next start", "// output: 'export'", { writable: [".next/cache", ".next/server"] }],
@@ -274,12 +279,12 @@ it.each([
       [`${tool}.config.js`]: config,
       "src/main.js": "fetch(import.meta.env.VITE_API)",
     }
-    expect(found(files)).toMatchObject(expected)
+    expect(commandsFor(files)).toMatchObject(expected)
   },
 )
 
 it("gives Django gunicorn, migrations, static files and a persistent SQLite database", () => {
-  const known = found({
+  const known = commandsFor({
     "manage.py": "",
     "requirements.txt": "Django\n",
     Procfile: "worker: python manage.py check && celery -A shop worker -B",
@@ -293,14 +298,13 @@ STATIC_ROOT = BASE_DIR / "staticfiles"
 MEDIA_ROOT = os.path.join(BASE_DIR, "media/")`,
   })
   expect(known).toMatchObject({
-    start: expect.stringMatching(/^python3 -m gunicorn shop.wsgi:application --threads 8 --bind/),
-    build: expect.stringMatching(/requirements.txt gunicorn && .* collectstatic --noinput$/),
-    afterBuild: ["ln -sf sqlite-data/db.sqlite3 db.sqlite3"],
+    start: expect.stringMatching(/; python3 -m gunicorn shop.wsgi:application --threads 8 --bind/),
+    build: expect.stringMatching(
+      /requirements.txt gunicorn && .* collectstatic --noinput && .*ln -sf sqlite-data.db.sqlite3 db.sqlite3$/,
+    ),
     buildConfig: ["SECRET_KEY"],
     release: "python3 manage.py migrate --noinput",
-    processes: [
-      { start: "python3 manage.py check && python3 -m celery -A shop worker -B", isSingleton: true },
-    ],
+    processes: [{ start: "python manage.py check && celery -A shop worker -B", isSingleton: true }],
     data: ["sqlite-data", "media"],
     health: "/admin/login/",
     healthHost: "example.com",
@@ -314,25 +318,24 @@ it.each([
   [{ "package.json": { dependencies: { nuxt: "4" } } }, /HOST: "127/],
   [{ "package.json": { dependencies: { "@sveltejs/adapter-node": "5" } } }, /HOST: "127/],
 ])("lets clients of %j neither bypass the router nor choose their address", (files, expected) => {
-  const known = found(files)
+  const known = planFor(files)
   expect(known && pipelineFile({ ...known, app: "shop", test: undefined, ports: [1, 2] })).toMatch(expected)
 })
 
 const withScripts = (scripts: object, files: object = {}) =>
-  found({
+  commandsFor({
     "package.json": { scripts, dependencies: { express: "5" } },
     "package-lock.json": "{}",
     "server.js": listens,
     ...files,
   })
 
-it("moves the build and the migration out of a start script", () => {
-  const start = "npm install && npm run build && tailwindcss -o a.css && npm run migrate && node server.js"
+it("runs a start script unchanged, after the project's build and migration", () => {
+  const start = "npm run build && npm run migrate && node server.js"
   expect(withScripts({ start, build: "tsc", migrate: "knex migrate:latest" })).toMatchObject({
-    build: expect.stringMatching(/npm run build && \(export PATH=.*; tailwindcss -o a.css\)$/),
-    release: expect.stringMatching(/; knex migrate:latest$/),
-    start: "node server.js",
-    env: { NODE_ENV: "production" },
+    build: "test -d node_modules || npm ci && npm run build",
+    release: "npm run migrate",
+    start: "npm start",
   })
 })
 
@@ -351,7 +354,7 @@ it.each([
 
 it("takes no script for the server that only sets a variable", () => {
   expect(withScripts({ "start:prod": "NODE_ENV=production", start: "node server.js" })?.start).toBe(
-    "node server.js",
+    "npm start",
   )
 })
 
@@ -366,18 +369,19 @@ it("runs an install hook in every build, since it may write outside the packages
   )
 })
 
-it("divides a Procfile command of Django that migrates and collects files first", () => {
-  const known = found({
+it("runs a Procfile command of Django unchanged, with the programs and settings that it expects", () => {
+  const web = "python manage.py collectstatic --no-input && gunicorn shop.wsgi"
+  const known = commandsFor({
     "manage.py": "",
     "requirements.txt": "django\ngunicorn",
-    "shop/settings.py": "INSTALLED_APPS = []\nSTATIC_ROOT = 'static'",
-    Procfile:
-      "web: python manage.py migrate && python manage.py collectstatic --no-input && gunicorn shop.wsgi",
+    "shop/settings.py": "INSTALLED_APPS = []",
+    Procfile: `web: ${web}`,
   })
-  expect(known).toMatchObject({
-    release: "python3 manage.py migrate",
-    start: expect.stringMatching(/^python3 -m gunicorn shop.wsgi --threads 8 --bind/),
-  })
+  expect(known?.start).toMatch(
+    /^export GUNICORN_CMD_ARGS="--bind=.*--threads=8.* PATH="\$PWD.\.packages.bin:/,
+  )
+  expect(known?.start).toContain(`; ${web}`)
+  expect(known?.build).toContain(">.packages/bin/python")
 })
 
 it.each([
@@ -389,15 +393,7 @@ it.each([
     "shop.py": "app = create_app()",
     "migrations/versions/1.py": "",
   }
-  expect(found({ ...files, [settings]: "" })?.release).toBe(release)
-})
-
-it("installs the packages of Poetry's table", () => {
-  const table =
-    '[tool.poetry.dependencies]\npython = "^3.11"\nfastapi = "^0.110.1"\nuvicorn = { extras = ["standard"], version = "~1.2" }\n'
-  expect(found({ "pyproject.toml": table, "main.py": "app = FastAPI()" })?.build).toMatch(
-    /'fastapi>=0.110.1,==0.110.\*' 'uvicorn\[standard\]>=1.2,==1.2.\*'$/,
-  )
+  expect(commandsFor({ ...files, [settings]: "" })?.release).toBe(release)
 })
 
 it("builds the Go program that serves, although another comes first", () => {
@@ -406,21 +402,21 @@ it("builds the Go program that serves, although another comes first", () => {
     "cmd/migrate/main.go": "package main",
     "cmd/shop/main.go": "package main\nhttp.ListenAndServe",
   }
-  expect(found(files)?.build).toMatch(/\.\/cmd\/shop$/)
+  expect(commandsFor(files)?.build).toMatch(/\.\/cmd\/shop$/)
 })
 
 it.each([
   [{ require: { php: ">=8" }, "require-dev": { "phpunit/phpunit": "10" } }, undefined],
   [
     { require: { "twig/twig": "3" } },
-    expect.stringContaining("test -f vendor/autoload.php || composer install"),
+    [{ run: expect.stringContaining("test -f vendor/autoload.php || composer install") }],
   ],
 ])("runs Composer only for the packages that %j needs in production", (composer, build) => {
-  expect(found({ "index.php": "", "composer.json": composer })?.build).toEqual(build)
+  expect(planFor({ "index.php": "", "composer.json": composer })?.build).toEqual(build)
 })
 
 it("passes Yarn no setting that its later versions reject", () => {
-  const known = found({ ...packaged("x"), "yarn.lock": "", ".yarnrc.yml": "" })
+  const known = commandsFor({ ...packaged("x"), "yarn.lock": "", ".yarnrc.yml": "" })
   expect(Object.keys(known?.buildEnv ?? {})).toEqual([
     "NODE_ENV",
     "NPM_CONFIG_INCLUDE",
@@ -429,14 +425,14 @@ it("passes Yarn no setting that its later versions reject", () => {
 })
 
 it("runs Composer before Laravel's assets are built", () => {
-  expect(found({ artisan: "", ...packaged("x") })?.build).toMatch(/composer install.*npm run build/)
+  expect(commandsFor({ artisan: "", ...packaged("x") })?.build).toMatch(/composer install.*npm run build/)
 })
 
 it("runs the jobs of a Rails application", () => {
   const rails = { "config/application.rb": "class Application < Rails::Application" }
   const puma = { "config/puma.rb": 'plugin :solid_queue if ENV["SOLID_QUEUE_IN_PUMA"]' }
-  expect(found({ ...rails, ...puma, Gemfile: 'gem "solid_queue"' })?.env.SOLID_QUEUE_IN_PUMA).toBe("1")
-  expect(found({ ...rails, Gemfile: 'gem "sidekiq"' })?.processes).toMatchObject([
+  expect(commandsFor({ ...rails, ...puma, Gemfile: 'gem "solid_queue"' })?.env.SOLID_QUEUE_IN_PUMA).toBe("1")
+  expect(commandsFor({ ...rails, Gemfile: 'gem "sidekiq"' })?.processes).toMatchObject([
     { start: "bundle exec sidekiq" },
   ])
 })

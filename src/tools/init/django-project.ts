@@ -1,20 +1,20 @@
 import { posix } from "node:path"
 import { databaseFolder, withLinkedFile } from "./folders.ts"
-import type { Guess } from "./guess.ts"
+import type { Plan } from "./plan.ts"
 import type { Project } from "./project.ts"
 
-export const settingsFile = /(^|\/)(\w+_)?settings([/_]\w+)?\.py$/
+const settingsFile = /(^|\/)(\w+_)?settings([/_]\w+)?\.py$/
 
 /** Paths with shell syntax are not recognized, so the result can be part of a command. */
 export const findManagePy = ({ files }: Project): string | undefined =>
   files.find((path) => path === "manage.py") ?? files.find((path) => /^\w[\w-]*\/manage\.py$/.test(path))
 
 /** Adds migrations, static files and persistent folders, as far as the settings state them literally. */
-export function withDjango(project: Project, found: Guess): Guess {
+export function withDjango(project: Project, plan: Plan): Plan {
   const manage = findManagePy(project)
   const settings = codeOf(project, settingsFile)
-  if (manage === undefined || found.env.PYTHONPATH === undefined || !settings.includes("INSTALLED_APPS"))
-    return found
+  if (manage === undefined || plan.env.PYTHONPATH === undefined || !settings.includes("INSTALLED_APPS"))
+    return plan
   const base = posix.dirname(manage)
   // The trial finds a SQLite file that is only the alternative to a server.
   const database = /postgres|mysql|dj_database_url|env\.db|heroku/i.test(settings)
@@ -29,27 +29,28 @@ export function withDjango(project: Project, found: Guess): Guess {
     DJANGO_SETTINGS_MODULE: posix.relative(base, production).slice(0, -3).replaceAll("/", "."),
   }
   const steps = [
-    found.build ?? [],
-    collects ? `PYTHONPATH=${found.env.PYTHONPATH} python3 ${manage} collectstatic --noinput` : [],
+    collects ? `PYTHONPATH=${plan.env.PYTHONPATH} python3 ${manage} collectstatic --noinput` : [],
     /^COMPRESS_OFFLINE\s*=\s*True/m.test(settings)
-      ? `PYTHONPATH=${found.env.PYTHONPATH} python3 ${manage} compress`
+      ? `PYTHONPATH=${plan.env.PYTHONPATH} python3 ${manage} compress`
       : [],
   ].flat()
-  const withFolders: Guess = {
-    ...found,
-    build: steps.length > 0 ? steps.join(" && ") : undefined,
-    env: { ...found.env, ...module },
-    buildEnv: { ...found.buildEnv, ...(collects && module) },
-    release: found.release?.includes("manage.py") ? found.release : `python3 ${manage} migrate --noinput`,
+  const withFolders: Plan = {
+    ...plan,
+    by: manage,
+    build: [...(plan.build ?? []), ...steps.map((run) => ({ run }))],
+    buildLoadsSettings: collects,
+    env: { ...plan.env, ...module },
+    buildEnv: { ...plan.buildEnv, ...(collects && module) },
+    release: `python3 ${manage} migrate --noinput`,
     health: healthPath(codeOf(project, /^(\w[\w-]*\/){1,2}urls\.py$/)),
     healthHost: allowedHost(settings),
     data: [
       database === undefined ? [] : databaseFolder,
       media === undefined ? [] : posix.join(base, media),
     ].flat(),
-    notes: [...found.notes, ...notesOn(settings, database, media)],
+    notes: [...plan.notes, ...notesOn(settings, database, media)],
     doubts: [
-      ...(found.doubts ?? []),
+      ...(plan.doubts ?? []),
       ...(/whitenoise|servestatic|storages\.|heroku/i.test(settings)
         ? []
         : [
@@ -68,7 +69,7 @@ export function withDjango(project: Project, found: Guess): Guess {
     : withLinkedFile({ ...withFolders, hasSqlite: true }, "data", databaseFolder, posix.join(base, database))
 }
 
-export const codeOf = (project: Project, pattern: RegExp): string =>
+const codeOf = (project: Project, pattern: RegExp): string =>
   project.files
     .filter((path) => pattern.test(path))
     .map((path) => (project.read(path) ?? "").replaceAll(/"""[\s\S]*?"""|^\s*#.*/gm, ""))

@@ -1,9 +1,10 @@
 import { posix } from "node:path"
 import type { FolderKind } from "../../agent/diagnosis/folder-kinds.ts"
-import { shellQuoted } from "../../core/model/shell.ts"
 import { isWithin } from "../../lib/file-trees.ts"
-import type { Guess } from "./guess.ts"
+import type { Plan } from "./plan.ts"
 import type { Project } from "./project.ts"
+import { attributed, sourceOfValue } from "./sources.ts"
+import { databaseName } from "./trial/run-report.ts"
 
 export const databaseFolder = "sqlite-data"
 
@@ -12,14 +13,14 @@ export const isPlaceholder = (path: string): boolean =>
   /(^|\/)(\.(git)?keep|\.gitignore|\.htaccess|README(\.\w+)?)$/i.test(path)
 
 /** Adds a folder. Where the two kinds would overlap, the outer folder becomes data, so that nothing is lost. */
-export function withFolder(found: Guess, kind: FolderKind, folder: string): Guess {
+export function withFolder(plan: Plan, kind: FolderKind, folder: string): Plan {
   const add = (key: FolderKind): readonly string[] => [
-    ...(found[key] ?? []),
+    ...(plan[key] ?? []),
     ...(key === kind ? [folder] : []),
   ]
   const around = add("writable").filter((outer) => add("data").some((inner) => isWithin(inner, [outer])))
   const data = outermost([...add("data"), ...around])
-  return { ...found, data, writable: outermost(add("writable")).filter((inner) => !isWithin(inner, data)) }
+  return { ...plan, data, writable: outermost(add("writable")).filter((inner) => !isWithin(inner, data)) }
 }
 
 const outermost = (folders: readonly string[]): readonly string[] =>
@@ -30,50 +31,63 @@ const outermost = (folders: readonly string[]): readonly string[] =>
  * journal and WAL files are created in that folder too.
  */
 export function withLinkedFile(
-  found: Guess,
+  plan: Plan,
   kind: FolderKind,
   folder: string,
   file: string,
   exists = false,
-): Guess {
-  if (found.afterBuild?.some((step) => step.endsWith(` ${word(file)}`))) return found
-  const parent = posix.dirname(file)
-  const name = found.afterBuild?.some((step) => step.includes(`${folder}/${posix.basename(file)} `))
-    ? file.replaceAll("/", "__")
-    : posix.basename(file)
-  const [from, to] = [word(file), `${folder}/${name}`]
-  const before = exists
-    ? `mkdir -p ${folder} && mv ${from} ${word(to)} && `
-    : parent === "."
-      ? ""
-      : `mkdir -p ${word(parent)} && `
-  const step = `${before}ln -sf ${word(posix.relative(parent, to))} ${from}`
-  return { ...withFolder(found, kind, folder), afterBuild: [...(found.afterBuild ?? []), step] }
+): Plan {
+  const links = linksOf(plan)
+  if (links.some((link) => link.file === file)) return plan
+  const usual = `${folder}/${posix.basename(file)}`
+  const target = links.some((link) => link.target === usual)
+    ? `${folder}/${file.replaceAll("/", "__")}`
+    : usual
+  return {
+    ...withFolder(plan, kind, folder),
+    afterBuild: [...(plan.afterBuild ?? []), { link: { file, target, exists } }],
+  }
 }
 
-const word = (path: string): string => (/^[\w.][\w./-]*$/.test(path) ? path : shellQuoted(`./${path}`))
+/** The paths are relative to the root. */
+const linksOf = ({ afterBuild = [] }: Plan): readonly Readonly<Record<"file" | "target", string>>[] =>
+  afterBuild.flatMap(({ folder = ".", ...step }) =>
+    "link" in step
+      ? { file: posix.join(folder, step.link.file), target: posix.join(folder, step.link.target) }
+      : [],
+  )
 
-const uploads = /^([\w-]+\/){0,2}(uploads?|media|attachments|storage|data)$/
+export const uploads = /^([\w-]+\/){0,2}(uploads?|media|attachments|storage|data)$/
 
 /** No trial run uploads a file, but projects ignore or reserve the folder for them. */
-export function withUploadFolders(found: Guess, project: Project): Guess {
+export function withUploadFolders(plan: Plan, project: Project): Plan {
   const ignored = (project.read(".gitignore") ?? "")
     .split(/\r?\n/)
     .map((line) => line.trim().replace(/^\/|\/\*{0,2}$/g, ""))
   const reserved = project.files.filter(isPlaceholder).map((file) => posix.dirname(file))
-  return (
-    [...ignored, ...reserved]
-      .filter((folder) => uploads.test(folder) && !isWithin(folder, found.writable ?? []))
-      .filter((folder) => project.files.every((file) => !isWithin(file, [folder]) || isPlaceholder(file)))
-      .filter(
-        (folder) =>
-          ![...(found.writable ?? []), ...(found.data ?? [])].some((inner) => isWithin(inner, [folder])),
-      )
-      // A build may produce an ignored folder with one of the general names.
-      .filter(
-        (folder) =>
-          found.build === undefined || reserved.includes(folder) || /upload|attachment/.test(folder),
-      )
-      .reduce((result, folder) => withFolder(result, "data", folder), found)
-  )
+  const kept = [...ignored, ...reserved]
+    .filter((folder) => uploads.test(folder) && !isWithin(folder, plan.writable ?? []))
+    .filter((folder) => project.files.every((file) => !isWithin(file, [folder]) || isPlaceholder(file)))
+    .filter(
+      (folder) =>
+        ![...(plan.writable ?? []), ...(plan.data ?? [])].some((inner) => isWithin(inner, [folder])),
+    )
+    .reduce((result, folder) => withFolder(result, "data", folder), plan)
+  return attributed(plan, kept, reservedByGit)
 }
+
+/** The source of the folders that are only guessed to hold users' files. */
+export const reservedByGit = "a folder that git ignores or reserves"
+
+/** A guessed folder that the build fills is no data: it would hide the files of later releases. */
+export const withoutBuiltFolders = (plan: Plan, built: readonly string[]): Plan => ({
+  ...plan,
+  data: plan.data?.filter(
+    (folder) =>
+      sourceOfValue(plan, `data.${folder}`) !== reservedByGit ||
+      /upload|attachment/.test(folder) ||
+      !built.some(
+        (file) => file.startsWith(`${folder}/`) && !isPlaceholder(file) && !databaseName.test(file),
+      ),
+  ),
+})

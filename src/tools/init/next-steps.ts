@@ -1,12 +1,11 @@
-import { execFileSync } from "node:child_process"
 import { basename } from "node:path"
 import { databaseFolder } from "./folders.ts"
-import { type Guess, variablesToSet } from "./guess.ts"
-import type { Project } from "./project.ts"
+import { type Plan, variablesToSet } from "./plan.ts"
+import { git, type Project } from "./project.ts"
 import { declaredUses, externalUses, withoutDeclaredVariables } from "./variables/declarations.ts"
 
 /** Committing the file starts the first release, so any configuration has to be in place before that. */
-export function nextSteps(project: Project, app: string, found: Guess): string {
+export function nextSteps(project: Project, app: string, plan: Plan): string {
   const {
     release,
     processes = [],
@@ -14,18 +13,21 @@ export function nextSteps(project: Project, app: string, found: Guess): string {
     variables,
     data = [],
     worker,
-  } = withoutDeclaredVariables(found)
-  const [services, declares] = [externalUses(found), declaredUses(found).length > 0]
-  const hasSandbox =
-    !worker && found.singleton?.scope !== "server" && !services.some(({ fixedIn }) => fixedIn)
+  } = withoutDeclaredVariables(plan)
+  const [services, declares] = [
+    externalUses(plan),
+    declaredUses(plan).length + (plan.imageServices?.length ?? 0) > 0,
+  ]
+  const hasSandbox = !worker && plan.singleton?.scope !== "server" && !services.some(({ isFixed }) => isFixed)
   const mayUseServer =
     (release !== undefined && !data.some((folder) => folder.endsWith(databaseFolder))) || processes.length > 0
   const sharesData = hasSandbox && (services.length > 0 || (mayUseServer && !declares))
-  const hasVariables = variablesToSet({ ...found, services, variables }).length > 0
+  const hasVariables = variablesToSet({ ...plan, services, variables }).length > 0
   // An address in one of these files would replace the service in every region.
-  const existing = declares
-    ? undefined
-    : [".env.production", ".env", ".env.local"].find((name) => project.read(name) !== undefined)
+  const existing =
+    declares || plan.leftOut
+      ? undefined
+      : [".env.production", ".env", ".env.local"].find((name) => project.read(name) !== undefined)
   if (!hasVariables && existing === undefined && buildConfig.length === 0 && !sharesData)
     return `Next: immunity validate, commit it, immunity serve, ${adding(app)}`
   const importing = (source: string): string =>
@@ -59,12 +61,4 @@ function adding(app: string): string {
     branch === "main" || git("rev-parse", "--verify", "--quiet", "refs/heads/main") === undefined
   const named = basename(process.cwd()) === app ? "" : ` --name ${app}`
   return `immunity app add .${named}${branch === undefined || isUsual ? "" : ` --branch ${branch}`}`
-}
-
-function git(...args: readonly string[]): string | undefined {
-  try {
-    return execFileSync("git", args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).trim()
-  } catch {
-    return undefined
-  }
 }

@@ -1,25 +1,20 @@
 import { posix } from "node:path"
 import { shellPath } from "../../core/model/shell.ts"
-import type { Guess } from "./guess.ts"
 import { listening } from "./listening.ts"
 import { nodeBuildOf } from "./node-build.ts"
-import { compound, forProduction, migrationScripts, type Steps, stepsOf, textOf } from "./node-scripts.ts"
+import { migrationScripts, runScript, scriptCalledBy, startScript, textOf, watches } from "./node-scripts.ts"
 import { buildScriptOf, dependenciesOf, type Package, readPackage } from "./package-json.ts"
+import type { Plan } from "./plan.ts"
 import { parseProcfile } from "./procfile.ts"
 import type { Project } from "./project.ts"
 import { healthPath } from "./routes.ts"
 import { sourceOf } from "./source.ts"
 import { publicVariables, setting, staticOutput } from "./static-project.ts"
 
-/** Programs that run a project's file, or that exist without being installed with it. */
-const onEveryMachine = /^(node|npm|npx|yarn|pnpm|bun|bunx|deno|sh|bash|env|exec|export|python3?)$/
+export const installedPrograms = "node_modules/.bin"
 
 const frontendPackages: readonly string[] =
   "next nuxt astro react-dom vue svelte preact solid-js lit @angular/core".split(" ")
-
-/** In this order, since `start` is often meant for development. */
-const startScripts: readonly string[] =
-  "start:prod start:production start-prod start prod production start:server server serve".split(" ")
 
 /** Tools that a project may use for its migrations without a script, each with the FILE that shows it. */
 const migrationTools: readonly (readonly [dependency: string, file: RegExp, command: string])[] = [
@@ -32,54 +27,59 @@ const migrationTools: readonly (readonly [dependency: string, file: RegExp, comm
 ]
 
 /** `given`: a command from a Procfile or the user, which takes precedence over the package's. */
-export function nodeProject(project: Project, given?: string): Guess | undefined {
+export function nodeProject(project: Project, given?: string): Plan | undefined {
   const manifest = readPackage(project)
   if (!manifest) return undefined
-  const steps = startOf(project, manifest, given)
+  const start = startOf(project, manifest, given)
   const hasBuild = buildScriptOf(manifest) !== undefined
   const site =
-    given === undefined && hasBuild
-      ? staticOutput(project, dependenciesOf(manifest), steps?.start)
-      : undefined
+    given === undefined && hasBuild ? staticOutput(project, dependenciesOf(manifest), start?.text) : undefined
   const common = { by: "package.json", ...packageParts(project, manifest) }
   if (site !== undefined) {
     const build = nodeBuildOf(project, manifest, { needsAllPackages: true })
     return { ...common, ...build, start: { static: site }, env: {}, health: "/healthz", isFrontend: true }
   }
-  // The trial replaces this with a file or a site that it finds in the build's output.
-  const fallback = hasBuild ? `node ${manifest.main ?? "dist/index.js"}` : undefined
-  const command = steps?.start ?? fallback
-  if (command === undefined) return undefined
-  const program = programOf(project, manifest, command)
-  const listener = listening(program.command, program.source)
-  const migrations = migrationsOf(project, manifest, steps?.release)
+  if (!start && !hasBuild) return undefined
+  const fallback = `node ${manifest.main ?? "dist/index.js"}`
+  const { command, text } = start ?? { command: fallback, text: fallback }
+  const source = sourceOf(project, project.files)
+  const listener = listening(text, source)
+  const migrations = migrationsOf(project, manifest)
   const procfile = parseProcfile(project.read("Procfile"))
+  const file = /^node (?:\.\/)?(\w[\w./-]*)( [^&;|]*)?$/.exec(text)?.[1]
+  const others = [procfile.release ?? [], procfile.processes.map((type) => type.start)].flat()
   const build = nodeBuildOf(project, manifest, {
     // A committed build needs no build step; a server that runs from sources may still need its pages built.
-    isBuilt: /^(dist|build|out|lib)\//.test(program.file ?? "") && project.files.includes(program.file ?? ""),
-    needsAllPackages:
-      (procfile.release ?? procfile.processes[0] ?? migrations.release ?? steps?.build[0]) !== undefined ||
-      /&&|^npm run /.test(command) ||
-      compound.test(command) ||
-      (program.from !== undefined && program.from in (manifest.devDependencies ?? {})),
+    isBuilt: /^(dist|build|out|lib)\//.test(file ?? "") && project.files.includes(file ?? ""),
+    needsAllPackages: file === undefined || others.length > 0 || migrations.release !== undefined,
   })
-  const moved = steps?.build.length ? `(${withInstalledPrograms(steps.build.join(" && "))})` : []
+  // npm finds the programs of dependencies itself.
+  const callsPrograms = [command, ...others].some((one) => !/^(node|npm|npx) [^;&|]*$/.test(one))
   return {
     ...common,
     ...build,
     ...listener,
     ...migrations,
-    build: [build.build ?? [], moved].flat().join(" && ") || undefined,
-    isConjecture: steps === undefined,
+    start: command,
+    programs: callsPrograms ? [installedPrograms] : undefined,
+    isConjecture: start === undefined,
     env: { NODE_ENV: "production" },
-    health: healthPath(program.isOwn ? (program.source ?? "") : ""),
+    health: healthPath(source),
     writable: "next" in dependenciesOf(manifest) ? nextCaches(project) : [],
-    doubts: steps ? listener.doubts : [`no file names the start command; "${command}" is a guess`],
+    notes: [
+      ...build.notes,
+      ...(watches.test(text)
+        ? [
+            `"${command}" watches its files, as in development; add a script start:prod that does not, and set start to it`,
+          ]
+        : []),
+    ],
+    doubts: start ? listener.doubts : [`no file names the start command; "${command}" is a guess`],
   }
 }
 
 /** How to install a project's packages and run its `build` script. */
-export function nodeBuild(project: Project): Partial<Guess> | undefined {
+export function nodeBuild(project: Project): Partial<Plan> | undefined {
   const manifest = readPackage(project)
   if (!manifest) return undefined
   return {
@@ -89,45 +89,25 @@ export function nodeBuild(project: Project): Partial<Guess> | undefined {
 }
 
 /** The build, the mode and the migrations of a project whose framework decides how it starts. */
-export function nodeFramework(project: Project): Partial<Guess> {
-  const manifest = readPackage(project) ?? {}
-  const script = startScripts.find((name) => manifest.scripts?.[name] !== undefined)
-  const migrations = migrationsOf(project, manifest, stepsOf(script ?? "", manifest.scripts ?? {}).release)
+export function nodeFramework(project: Project): Partial<Plan> {
+  const migrations = migrationsOf(project, readPackage(project) ?? {})
   return { ...nodeBuild(project), ...migrations, env: { NODE_ENV: "production" } }
 }
 
-const packageParts = (
-  project: Project,
-  manifest: Package,
-): Pick<Guess, "buildConfig" | "adapt" | "isFrontend"> => ({
+const packageParts = (project: Project, manifest: Package): Pick<Plan, "buildConfig" | "isFrontend"> => ({
   buildConfig: buildScriptOf(manifest) ? publicVariables(project) : [],
-  adapt: (command) => withInstalledPrograms(viaNpm(command, manifest)),
   isFrontend: frontendPackages.some((name) => name in dependenciesOf(manifest)),
 })
 
-/** `ofStart`: the migrations that the start script runs. */
-function migrationsOf(
-  project: Project,
-  manifest: Package,
-  ofStart: readonly string[] = [],
-): Pick<Guess, "release" | "otherReleases"> {
+function migrationsOf(project: Project, manifest: Package): Pick<Plan, "release" | "otherReleases"> {
   const scripts = manifest.scripts ?? {}
   const tools = migrationTools.flatMap(([name, pattern, command]) => {
     const file =
       name in dependenciesOf(manifest) ? project.files.find((path) => pattern.test(path)) : undefined
-    return file === undefined ? [] : `node_modules/.bin/${command.replace("FILE", shellPath(file))}`
+    return file === undefined ? [] : `npx --no-install ${command.replace("FILE", shellPath(file))}`
   })
-  const inStart = ofStart.join(" && ").replace("prisma migrate dev", "prisma migrate deploy")
-  const named = migrationScripts(scripts).map((name) => {
-    // The build has already run, and a release is read-only.
-    const { start, release } = stepsOf(name, scripts)
-    const own = [...release, start].join(" && ")
-    return textOf(name, scripts).includes("build")
-      ? withInstalledPrograms(viaNpm(own, manifest))
-      : `npm run ${name}`
-  })
+  const named = migrationScripts(scripts).map(runScript)
   const [release, ...otherReleases] = [
-    ...(inStart === "" ? [] : [withInstalledPrograms(viaNpm(inStart, manifest))]),
     ...named.filter((command) => !command.includes("push")),
     ...tools,
     ...named.filter((command) => command.includes("push")),
@@ -135,65 +115,26 @@ function migrationsOf(
   return { release, otherReleases }
 }
 
-/** The package's own programs, or those of its dependencies if it only wraps a published application. */
-export function packagePrograms(project: Project): readonly string[] {
-  const { bin, main, dependencies = {} } = readPackage(project) ?? {}
-  const own = [...(typeof bin === "string" ? [bin] : Object.values(bin ?? {})), main ?? []]
-    .flat()
-    .filter((file) => /^[\w./-]+$/.test(file) && project.files.includes(posix.normalize(file)))
-  if (own.length > 0) return own.map((file) => `node ${posix.normalize(file)}`)
-  return Object.keys(dependencies)
-    .flatMap((name) => {
-      const installed = readPackage(project, `node_modules/${name}/package.json`)
-      const usual = name.split("/").at(-1) ?? name
-      if (!installed || typeof installed.bin === "string") return [usual]
-      return Object.keys(installed.bin ?? {}).slice(0, 1)
-    })
-    .filter((name) => /^\w[\w.-]*$/.test(name))
-}
-
-/** The text of the script that starts a package, with those that it calls. */
-export function startScriptOf(manifest: Package | undefined): string | undefined {
-  const scripts = manifest?.scripts ?? {}
-  const name = startScripts.find((one) => one in scripts)
-  return name && scripts[name] && textOf(name, scripts)
-}
-
-function startOf(project: Project, manifest: Package, given: string | undefined): Steps | undefined {
-  const scripts = { ...manifest.scripts, ...(given !== undefined && { web: given }) }
-  if (given !== undefined && (compound.test(given) || /\b(cd|export|source) /.test(given)))
-    return { build: [], release: [], start: withInstalledPrograms(viaNpm(given, manifest)) }
-  const candidates = (given === undefined ? startScripts : ["web"])
-    .filter((name) => name in scripts)
-    .map((name) => stepsOf(name, scripts))
-    .map((steps) => ({ ...steps, start: forProduction(steps.start, manifest.main) }))
-  // A script such as `prod` may only build, and pm2 would leave a daemon.
-  const usable = candidates.find(
-    ({ start }) => !/^(\w+=\S*)?$|\bpm2\b|\bbuild$|^(webpack|mix|tsc)\b|^docker|\S dev\b/.test(start),
-  )
-  const own = "next" in dependenciesOf(manifest) ? "next start" : ownProgram(project, manifest)
-  const steps =
-    usable ?? (own === undefined || given !== undefined ? undefined : { build: [], release: [], start: own })
-  return steps ?? (given === undefined ? undefined : candidates[0])
+/** The command, and the text that it runs. */
+function startOf(
+  project: Project,
+  manifest: Package,
+  given: string | undefined,
+): { readonly command: string; readonly text: string } | undefined {
+  const { scripts = {} } = manifest
+  const name = given === undefined ? startScript(scripts) : scriptCalledBy(given, scripts)
+  const script =
+    name && name in scripts ? { command: runScript(name), text: textOf(name, scripts) } : undefined
+  if (script && (given !== undefined || !watches.test(script.text))) return script
+  const own =
+    given ??
+    ("next" in dependenciesOf(manifest) ? "npx --no-install next start" : ownProgram(project, manifest))
+  return own === undefined ? script : { command: own, text: own }
 }
 
 /** Next.js writes optimized images to `cache` and regenerated pages to `server`. */
 const nextCaches = (project: Project): readonly string[] =>
   ["cache", "server"].map((name) => posix.join(setting(project, "next", "distDir") ?? ".next", name))
-
-/** pnpm and Yarn may try to download or install something first, and a release is read-only. */
-const viaNpm = (command: string, { scripts = {} }: Package): string =>
-  command.replaceAll(/(?<=^|&& )(?:pnpm|yarn)(?: run)? ([\w:.-]+)(?=$| &&)/g, (text, name: string) =>
-    name in scripts ? `npm run ${name}` : text,
-  )
-
-export const exportInstalledPrograms = 'export PATH="$PWD/node_modules/.bin:$PATH"; '
-
-/** Scripts and Procfile commands expect the programs of dependencies on the PATH. */
-const withInstalledPrograms = (command: string): string =>
-  onEveryMachine.test(command.split(" ")[0] ?? "") && !compound.test(command) && !command.includes("&&")
-    ? command
-    : `${exportInstalledPrograms}${command}`
 
 /** The file that starts the server, where no script names one. */
 function ownProgram(project: Project, { main, bin }: Package): string | undefined {
@@ -203,56 +144,4 @@ function ownProgram(project: Project, { main, bin }: Package): string | undefine
     .map((name) => name?.replace(/^\.\//, ""))
     .find((name) => name !== undefined && /\blisten\(/.test(project.read(name) ?? ""))
   return file === undefined ? undefined : `node ${file}`
-}
-
-type Program = {
-  readonly command: string
-  /** The project's file that the command runs, where it names one. */
-  readonly file: string | undefined
-  /** The package that provides the command, where it is a dependency. */
-  readonly from: string | undefined
-  readonly isOwn: boolean
-  readonly source: string | undefined
-}
-
-function programOf(project: Project, manifest: Package, command: string): Program {
-  const [, settings = "", program = "", rest = ""] =
-    command.match(/^((?:[A-Za-z_]\w*=\S*\s+)*)(\S+)([\s\S]*)$/) ?? []
-  const words = [program, ...rest.split(/\s+/)].map((word) => word.replace(/^\.\//, ""))
-  const file = words.flatMap((word) => fileNamed(project, word))[0]
-  const isChain = command.includes("&&") && program !== "export"
-  const ours = (): string => sourceOf(project, project.files)
-  if (isChain || onEveryMachine.test(program) || program.includes("/"))
-    return {
-      command: isChain ? withInstalledPrograms(command) : command,
-      file,
-      from: undefined,
-      isOwn: true,
-      source: ours(),
-    }
-  const from = packageOf(project, manifest, program)
-  const theirs = from && sourceOf(project, project.installed(`node_modules/${from}`))
-  return {
-    // A wrapper such as dotenv starts another program.
-    command: / -- /.test(rest)
-      ? withInstalledPrograms(command)
-      : `${settings}node_modules/.bin/${program}${rest}`,
-    file,
-    from: from ?? program,
-    isOwn: file !== undefined,
-    source: file === undefined ? theirs : `${theirs ?? ""}\n${ours()}`,
-  }
-}
-
-const fileNamed = (project: Project, word: string): readonly string[] =>
-  ["", ".js", ".ts", "/index.js"]
-    .map((end) => `${word}${end}`)
-    .filter((path) => /\.[cm]?[jt]sx?$|^[\w/-]+$/.test(path) && project.read(path) !== undefined)
-
-/** The dependency that provides a command. */
-function packageOf(project: Project, manifest: Package, program: string): string | undefined {
-  return Object.keys(dependenciesOf(manifest)).find((name) => {
-    const bin = readPackage(project, `node_modules/${name}/package.json`)?.bin
-    return typeof bin === "string" ? name.split("/").at(-1) === program : program in (bin ?? {})
-  })
 }

@@ -1,6 +1,5 @@
+import type { Install } from "./plan.ts"
 import type { Project } from "./project.ts"
-
-type PackageManager = { readonly manager: string; readonly install: string; readonly isLocked: boolean }
 
 const lockFiles: readonly (readonly [file: string, manager: string])[] = [
   ["package-lock.json", "npm"],
@@ -12,22 +11,15 @@ const lockFiles: readonly (readonly [file: string, manager: string])[] = [
 ]
 
 /** `declared` is the `packageManager` field of package.json, which outranks a stray lock file. */
-export function packageManagerOf(project: Project, declared: string = ""): PackageManager {
+export function packageManagerOf(project: Project, declared: string = ""): Install {
   const locked = lockFiles.flatMap(([file, manager]) => (project.files.includes(file) ? [manager] : []))
   const manager = /^(npm|pnpm|yarn|bun)@/.exec(declared)?.[1] ?? locked[0] ?? "npm"
-  const isLocked = locked.includes(manager)
-  if (manager === "npm") return { manager, isLocked, install: isLocked ? "npm ci" : "npm install" }
-  // Plug'n'Play keeps packages in a cache outside the artifact.
-  if (manager === "yarn" && (/^yarn@(?!1\.)/.test(declared) || project.files.includes(".yarnrc.yml")))
-    return {
-      manager,
-      isLocked,
-      install: `YARN_NODE_LINKER=node-modules yarn install --${isLocked ? "" : "no-"}immutable`,
-    }
-  return { manager, isLocked, install: `${manager} install${isLocked ? " --frozen-lockfile" : ""}` }
+  const isModernYarn =
+    manager === "yarn" && (/^yarn@(?!1\.)/.test(declared) || project.files.includes(".yarnrc.yml"))
+  return { manager, isLocked: locked.includes(manager), isModernYarn }
 }
 
-export const lockFileNotes = ({ manager, isLocked }: PackageManager): readonly string[] =>
+export const lockFileNotes = ({ manager, isLocked }: Install): readonly string[] =>
   isLocked
     ? []
     : [

@@ -5,8 +5,9 @@ import { expect, it, onTestFinished } from "vitest"
 import { get } from "../../preflight/throwaway/runner/get.ts"
 import { testFolder } from "../../testing/folders.ts"
 import { freePorts } from "../demo/free-ports.ts"
-import { guessesFor } from "./detect.ts"
+import { guessFor } from "./detect.ts"
 import { projectIn } from "./project.ts"
+import { buildText } from "./shell-text.ts"
 
 it.skipIf(spawnSync("php", ["-v"]).status !== 0)(
   "serves no dotfile and runs no uploaded script with PHP's server",
@@ -27,10 +28,10 @@ it.skipIf(spawnSync("php", ["-v"]).status !== 0)(
       mkdirSync(dirname(join(cwd, file)), { recursive: true })
       writeFileSync(join(cwd, file), file)
     }
-    const [found] = guessesFor(projectIn(cwd))
-    for (const step of found?.afterBuild ?? []) execSync(step, { cwd })
+    const plan = guessFor(projectIn(cwd))
+    execSync(buildText({ afterBuild: plan?.afterBuild }), { cwd })
     const [port] = await freePorts(1)
-    const server = spawn("sh", ["-c", `exec ${found?.start}`], {
+    const server = spawn("sh", ["-c", `exec ${plan?.start}`], {
       cwd,
       env: { PATH: process.env.PATH, PORT: `${port}` },
       stdio: "ignore",

@@ -1,8 +1,9 @@
 import { parse } from "yaml"
-import { shellPath } from "../../core/model/shell.ts"
 import type { ServiceName } from "../../services/engines.ts"
-import { type Guess, isImage, isStatic, type ProcessType } from "./guess.ts"
+import { imageOf, isImage, isStatic, type Plan, type ProcessType } from "./plan.ts"
 import { isHealthRoute } from "./routes.ts"
+import { buildText, commandText, startText } from "./shell-text.ts"
+import { sourceOfValue } from "./sources.ts"
 import { declarationsOf, withoutDeclaredVariables } from "./variables/declarations.ts"
 
 /** The keys that do not depend on how the project runs. */
@@ -20,34 +21,27 @@ export type Settings = {
   readonly ports: readonly [number, number]
 }
 
-export type Described = Omit<Guess, "by" | "notes"> & Settings
+export type Described = Omit<Plan, "by" | "notes"> & Partial<Pick<Plan, "by">> & Settings
 
 type Lines = readonly (string | false | undefined)[]
 
 /** The text of a first immunity.yaml. */
 export function pipelineFile(given: Described): string {
   const described = withoutDeclaredVariables(given)
-  const { app, start, release, processes = [], buildConfig, test, browser, worker, drift } = described
-  const steps = [described.build ?? [], described.afterBuild ?? []].flat()
-  const build = steps.join(" && ")
-  const dockerfile = typeof start === "object" && "dockerfile" in start ? start.dockerfile : undefined
-  const command = (text: string): string => quoted(withExports(described, text))
+  const { app, start, release, processes = [], test, browser, worker, drift } = described
+  const command = startText(described)
+  const startKey = described.listen ? "listen" : "start"
   const lines: Lines = [
     "version: 1",
     `app: ${name(app)}`,
-    ...section("build", [
-      described.root && `root: ${described.root}   # all commands and paths are relative to this folder`,
-      steps.length > 0 && `command: ${quoted(build)}`,
-      dockerfile && `dockerfile: ${dockerfile}`,
-      (dockerfile || needsNetwork(build)) && "network: allowed",
-      entries(described.buildEnv ?? {}) && `env: { ${entries(described.buildEnv ?? {})} }`,
-      list("config", buildConfig, "configuration keys that the build receives"),
-    ]),
-    typeof start === "string"
-      ? `start: ${command(start)}${worker ? "" : "   # gets PORT"}`
-      : "static" in start && `static: ${quoted(start.static)}`,
+    ...section("build", buildLines(described)),
+    command !== undefined && `start: ${quoted(command)}${from(described, "start", startKey)}`,
+    typeof start === "object" &&
+      "static" in start &&
+      `static: ${quoted(start.static)}${from(described, "start")}`,
     ...section("release", [
-      release !== undefined && `run: ${command(release)}   # runs once per region before instances start`,
+      release !== undefined && "# Runs once per region, before instances start.",
+      release !== undefined && `run: ${quoted(commandText(described, release))}${from(described, "release")}`,
       release !== undefined &&
         described.copiesData &&
         "copy: true   # tries it on a copy of the data first, and keeps a snapshot from before each migration",
@@ -57,7 +51,11 @@ export function pipelineFile(given: Described): string {
     ]),
     ...section(
       "processes",
-      processes.map((type) => processLine({ ...type, start: withExports(described, type.start) })),
+      processes.map(
+        (type) =>
+          processLine({ ...type, start: commandText(described, type.start) }) +
+          from(described, `processes.${type.name}`),
+      ),
     ),
     ...section("services", serviceLines(described)),
     ...section("run", runLines(described)),
@@ -71,43 +69,93 @@ export function pipelineFile(given: Described): string {
       !described.singleton &&
       "responses: { rehearse: true }   # safe GET requests compare each release with the previous one before users do",
     ...section("regions", regionLines(described)),
+    ...(described.leftOut?.length ? [`# Left out of ${commented(described.by ?? "")}`] : []),
+    ...(described.leftOut ?? []).map((part) => `# - ${commented(part)}`),
   ]
   return `${lines.filter(Boolean).join("\n")}\n`
 }
 
-function withExports({ exports = {}, folder }: Pick<Guess, "exports" | "folder">, own: string): string {
-  const command = folder === undefined ? own : `cd ${shellPath(folder)} && ${own}`
-  const assignments = Object.entries(exports).map(([variable, code]) => `${variable}=${code}`)
-  return assignments.length === 0 ? command : `export ${assignments.join(" ")}; ${command}`
+/** The comment that names the sources of these values. */
+function from(described: Described, ...keys: readonly string[]): string {
+  const sources = new Set(keys.map((key) => sourceOfValue(described, key)).filter(Boolean))
+  return sources.size === 0 ? "" : `   # from ${commented([...sources].join(" and "))}`
 }
 
-function serviceLines({ engineFor = (family) => family, ...found }: Described): Lines {
-  return declarationsOf(found).flatMap(({ name, family, variables, isUsual }) =>
-    isUsual
-      ? `${name}: ${engineFor(family)}   # one for each region; sets ${Object.keys(variables)}`
-      : section(name, [
-          `engine: ${engineFor(family)}   # one for each region`,
-          ...section("variables", entryLines(variables)),
-        ]),
+const commented = (text: string): string => text.replaceAll(/[^ -~]/g, "?")
+
+function buildLines(described: Described): Lines {
+  const [command, image] = [buildText(described), imageOf(described)]
+  return [
+    described.root && `root: ${described.root}   # all commands and paths are relative to this folder`,
+    command && `command: ${quoted(command)}${from(described, "build")}`,
+    image && image.context !== "." && `output: ${quoted(image.context)}   # the context of the image`,
+    image && `dockerfile: ${quoted(image.dockerfile)}${from(described, "start")}`,
+    image?.target !== undefined && `target: ${quoted(image.target)}${from(described, "target")}`,
+    (image || needsNetwork(command)) && "network: allowed",
+    ...section("env", sourcedLines(described, "buildEnv")),
+    list("config", described.buildConfig, "configuration keys that the build receives"),
+  ]
+}
+
+const sourcedLines = (described: Described, key: "env" | "buildEnv"): Lines =>
+  Object.entries(described[key] ?? {}).map(
+    ([variable, value]) => entryLine([variable, value]) + from(described, `${key}.${variable}`),
   )
+
+function serviceLines(described: Described): Lines {
+  const { engineFor = (family) => family, imageServices = [] } = described
+  return [
+    ...declarationsOf(described).flatMap(({ family, variables, isUsual, image, ...declared }) => {
+      const engine = `${declared.engine ?? engineFor(family)}${from(described, `services.${family}`)}`
+      return isUsual && image === undefined
+        ? `${name(declared.name)}: ${engine}`
+        : section(name(declared.name), [
+            `engine: ${engine}`,
+            image && `image: ${quoted(image)}`,
+            ...section("variables", entryLines(variables)),
+          ])
+    }),
+    ...imageServices.flatMap((service) =>
+      section(name(service.name), [
+        `image: ${quoted(service.image)}${from(described, "services")}`,
+        `port: ${service.port}`,
+        list("volumes", service.volumes, "kept for each region"),
+        ...section("env", entryLines(service.env)),
+        list("args", service.args, "these replace its CMD"),
+        ...section("variables", entryLines(service.variables)),
+      ]),
+    ),
+  ]
 }
 
 function runLines(described: Described): Lines {
-  const { start, health, healthHost, worker, singleton, env, config, keepFor, data, writable } = described
+  const { start, health, healthHost, worker, singleton, config, keepFor } = described
+  const { data = [], dataFiles = [], writable = [] } = described
   const isDefault = health === undefined || (health === "/healthz" && !isImage({ start }))
   // An ordinary page costs more than a health route, and may create a session each time.
   const isPage = health !== undefined && !isHealthRoute(health)
-  const check = entries({
+  const check = entryLines({
     ...(!isDefault && { path: health }),
     ...(healthHost && { host: healthHost }),
     ...(isPage && { every: "5s" }),
-  })
+  }).join(", ")
+  const folderLine = (key: string) => (path: string) =>
+    `- ${quoted(path)}${from(described, `${key}.${path}`)}`
+  const fileLine = (path: string): string => `- { file: ${quoted(path)} }${from(described, `data.${path}`)}`
   return [
-    worker ? "health: none" : check && `health: { ${check} }`,
-    entries(env) && `env: { ${entries(env)} }`,
+    worker ? "health: none" : check && `health: { ${check} }${from(described, "health")}`,
+    ...section("env", sourcedLines(described, "env")),
     config && `config: ${config}   # configuration and secrets are environment variables`,
-    list("data", data, "persists across releases"),
-    list("writable", writable, "private to each instance"),
+    ...section(
+      "data",
+      [...data.map(folderLine("data")), ...dataFiles.map(fileLine)],
+      "persists across releases",
+    ),
+    ...section(
+      "writable",
+      writable.map(folderLine("writable")),
+      "private to each instance, and discarded with it",
+    ),
     keepFor &&
       !worker &&
       !singleton &&
@@ -136,24 +184,28 @@ function regionLines({
   services = [],
 }: Described): Lines {
   if (worker) return [`- { name: production${worker.isSingleton ? ", strategy: recreate" : ""} }`]
-  const sharesDatabase = services.some(({ fixedIn }) => fixedIn !== undefined)
+  const sharesDatabase = services.some(({ isFixed }) => isFixed)
   const placement = singleton ? ", strategy: recreate" : isStatic({ start }) ? "" : ", sticky: sessions"
   const keys = `${readsForwardedFor ? ", trustedProxies: []" : ""}${placement}`
   return [
     readsForwardedFor &&
       "# Clients cannot choose their address. Behind a load balancer or CDN, list it in trustedProxies.",
-    singleton && `# One instance at a time, because ${singleton.because.replaceAll(/[^ -~]/g, "?")}.`,
+    singleton && `# One instance at a time, because ${commented(singleton.because)}.`,
     sharesDatabase && "# No sandbox, because it would use production's database.",
     singleton?.scope !== "server" && !sharesDatabase && `- { name: sandbox, listen: ${sandbox}${keys} }`,
     `- { name: production, listen: ${production}, size: ${singleton ? 1 : 2}${keys} }   # add gate: button to require an approval`,
   ]
 }
 
-const processLine = (type: ProcessType): string =>
-  `${name(type.name)}: ${type.isSingleton ? `{ start: ${quoted(type.start)}, strategy: recreate }` : quoted(type.start)}`
+function processLine({ start, isSingleton, size, ...type }: ProcessType): string {
+  const keys = `${isSingleton ? ", strategy: recreate" : ""}${size === undefined ? "" : `, size: ${size}`}`
+  return `${name(type.name)}: ${keys ? `{ start: ${quoted(start)}${keys} }` : quoted(start)}`
+}
 
-const section = (key: string, lines: Lines): Lines =>
-  lines.some(Boolean) ? [`${key}:`, ...lines.map((line) => line && `  ${line}`)] : []
+const section = (key: string, lines: Lines, comment?: string): Lines =>
+  lines.some(Boolean)
+    ? [`${key}:${comment ? `   # ${comment}` : ""}`, ...lines.map((line) => line && `  ${line}`)]
+    : []
 
 const list = (key: string, values: readonly string[] | undefined, comment: string): string | undefined =>
   values?.length ? `${key}: [${values.map(quoted).join(", ")}]   # ${comment}` : undefined
@@ -164,9 +216,9 @@ const name = (text: string): string => (isPlain(text) ? text : quoted(text))
 const isPlain = (name: string): boolean => /^[a-z][a-z0-9-]*$/.test(name) && parse(name) === name
 
 const quoted = (text: string): string => JSON.stringify(text)
-const entryLines = (env: Guess["env"]): readonly string[] =>
-  Object.entries(env).map(([name, value]) => `${name}: ${quoted(value)}`)
-const entries = (env: Guess["env"]): string => entryLines(env).join(", ")
+const entryLine = ([key, value]: readonly [string, string]): string =>
+  `${parse(key) === key ? key : quoted(key)}: ${quoted(value)}`
+const entryLines = (env: Plan["env"]): readonly string[] => Object.entries(env).map(entryLine)
 
 /** Builds have no network by default; a build that clearly downloads packages gets it explicitly. */
 const needsNetwork = (build: string): boolean =>

@@ -1,4 +1,4 @@
-import type { ProcessType } from "./guess.ts"
+import type { ProcessType } from "./plan.ts"
 
 export type Procfile = {
   readonly web: string | undefined
@@ -30,7 +30,11 @@ export function parseProcfile(text: string = ""): Procfile {
   const processes = Object.entries(others).map(([name, start]) => ({
     name,
     start,
-    isSingleton: /clock|scheduler|beat|cron/i.test(name) || /\bcelery\b.*\s(beat|--beat|-B)\b/.test(start),
+    isSingleton: isSingletonProcess(name, start),
   }))
   return { web, release, processes, notes }
 }
+
+/** Two schedulers would start every job twice. */
+export const isSingletonProcess = (name: string, start: string): boolean =>
+  /clock|scheduler|beat|cron/i.test(name) || /\bcelery\b.*\s(beat|--beat|-B)\b/.test(start)

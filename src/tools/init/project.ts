@@ -7,10 +7,7 @@ import { decodeText } from "../../core/model/decode-text.ts"
 export type Project = {
   /** Files that belong to the repository, without installed packages and build results. */
   readonly files: readonly string[]
-  /** Files below a folder outside the repository, such as an installed package. */
-  readonly installed: (folder: string) => readonly string[]
-  /** `binary` and `script` are executable. */
-  readonly kindOf: (path: string) => "binary" | "script" | "plain"
+  readonly isExecutable: (path: string) => boolean
   /** The text of a file; undefined where it is missing or too large for source code. */
   readonly read: (path: string) => string | undefined
 }
@@ -19,11 +16,10 @@ const maxFiles = 2_000
 const maxBytes = 1024 ** 2
 
 export function projectIn(folder: string): Project {
-  const installed = (path: string): readonly string[] => filesBelow(folder, path)
   return {
-    files: keptByGit(folder)?.filter((path) => !isInstalled(path)) ?? installed(""),
-    kindOf: (path) => kindOf(join(folder, path)),
-    installed,
+    files: keptByGit(folder)?.filter((path) => !isInstalled(path)) ?? filesBelow(folder),
+    isExecutable: (path) =>
+      ((statSync(join(folder, path), { throwIfNoEntry: false })?.mode ?? 0) & 0o111) !== 0,
     read(path) {
       try {
         const file = join(folder, path)
@@ -36,20 +32,16 @@ export function projectIn(folder: string): Project {
 }
 
 /** The part of a project in one of its folders. */
-export const below = (project: Project, folder: string): Project => ({
-  files: project.files.flatMap((file) =>
-    file.startsWith(`${folder}/`) ? file.slice(folder.length + 1) : [],
-  ),
-  installed: (path) => project.installed(`${folder}/${path}`).map((file) => file.slice(folder.length + 1)),
-  kindOf: (path) => project.kindOf(`${folder}/${path}`),
-  read: (path) => project.read(`${folder}/${path}`),
-})
-
-function kindOf(file: string): ReturnType<Project["kindOf"]> {
-  const found = statSync(file, { throwIfNoEntry: false })
-  if (!found?.isFile() || (found.mode & 0o111) === 0) return "plain"
-  return headOf(file, 4) === "\x7fELF" ? "binary" : "script"
-}
+export const below = (project: Project, folder: string): Project =>
+  folder === "."
+    ? project
+    : {
+        files: project.files.flatMap((file) =>
+          file.startsWith(`${folder}/`) ? file.slice(folder.length + 1) : [],
+        ),
+        isExecutable: (path) => project.isExecutable(`${folder}/${path}`),
+        read: (path) => project.read(`${folder}/${path}`),
+      }
 
 /** The first bytes of a file, as Latin-1; empty if it cannot be read. */
 export function headOf(file: string, bytes: number): string {
@@ -81,9 +73,9 @@ export function keptByGit(folder: string): readonly string[] | undefined {
 
 const isInstalled = (path: string): boolean => /(^|\/)(node_modules|\.git|\.venv|venv|vendor)\//.test(path)
 
-function filesBelow(root: string, start: string): readonly string[] {
+function filesBelow(root: string): readonly string[] {
   const found: string[] = []
-  const folders = [start]
+  const folders = [""]
   for (let folder = folders.shift(); folder !== undefined; folder = folders.shift()) {
     for (const entry of entriesOf(join(root, folder))) {
       const path = folder === "" ? entry.name : `${folder}/${entry.name}`
@@ -101,5 +93,14 @@ const entriesOf = (folder: string) => {
     return readdirSync(folder, { withFileTypes: true })
   } catch {
     return []
+  }
+}
+
+/** The output of git in the working folder; undefined if it fails. */
+export function git(...args: readonly string[]): string | undefined {
+  try {
+    return execFileSync("git", args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).trim()
+  } catch {
+    return undefined
   }
 }

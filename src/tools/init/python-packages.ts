@@ -1,4 +1,4 @@
-import { shellQuoted } from "../../core/model/shell.ts"
+import type { Step } from "./plan.ts"
 import type { Project } from "./project.ts"
 
 export const pythonPackages = ".packages"
@@ -8,8 +8,8 @@ export type PythonInstall = {
   readonly file: string
   /** The text that names the dependencies. */
   readonly text: string
-  /** More packages can be appended. Undefined if there are none. */
-  readonly command: string | undefined
+  /** Installs them, together with further packages. */
+  readonly step: (more: readonly string[]) => Step
   readonly notes: readonly string[]
 }
 
@@ -21,72 +21,71 @@ const requirementFiles: readonly string[] = [
   ]),
 ]
 
+/** Each tool turns its own files into requirements for pip. It is installed outside the artifact. */
+const tools = {
+  uv: {
+    packages: "uv",
+    lock: "uv.lock",
+    export: "uv export --frozen --no-dev --no-emit-project --no-hashes",
+    resolve: "uv pip compile pyproject.toml",
+  },
+  poetry: {
+    packages: "poetry poetry-plugin-export",
+    lock: "poetry.lock",
+    export: "poetry export --without-hashes",
+    resolve: "poetry lock >&2 && poetry export --without-hashes",
+  },
+  pipenv: {
+    packages: "pipenv",
+    lock: "Pipfile.lock",
+    export: "pipenv requirements",
+    resolve: "pipenv lock >&2 && pipenv requirements",
+  },
+} as const
+const toolNames = ["uv", "poetry", "pipenv"] as const
+
 /** How to install the dependencies that a project declares; undefined if it has no such file. */
 export function pythonInstall(project: Project): PythonInstall | undefined {
-  const file = [...requirementFiles, "pyproject.toml", "Pipfile"].find((one) => {
-    const text = project.read(one)
-    return (
-      text !== undefined &&
-      (one !== "pyproject.toml" || text.includes("dependencies") || !project.files.includes("Pipfile"))
-    )
-  })
-  if (file === undefined) return undefined
-  const text = project.read(file) ?? ""
-  if (file.endsWith(".txt")) {
-    const included = project.files.filter(
-      (one) => /^requirements.*\.txt$/.test(one) && text.includes(one.replace(/.*\//, "")),
-    )
-    // The package cache notices changes only in the first of these files.
-    const guard = file === "requirements.txt" && included.length === 0 ? `test -d ${pythonPackages} || ` : ""
-    const all = [text, ...included.map(project.read)].join("\n")
-    return { file, text: all, command: `${guard}${pipInstall} -r ${file}`, notes: [] }
+  const has = (file: string): boolean => project.files.includes(file)
+  const locked = toolNames.find((name) => has(tools[name].lock))
+  const file = locked ? undefined : requirementFiles.find(has)
+  if (file !== undefined) return fromRequirements(project, file)
+  const pyproject = project.read("pyproject.toml") ?? ""
+  const name =
+    locked ??
+    (pyproject.includes("[tool.poetry.dependencies]")
+      ? "poetry"
+      : has("Pipfile") && !pyproject.includes("dependencies")
+        ? "pipenv"
+        : "uv")
+  const manifest = name === "pipenv" ? "Pipfile" : "pyproject.toml"
+  if (!has(manifest)) return undefined
+  const tool = tools[name]
+  const list = '"$HOME/requirements.txt"'
+  const write = `python3 -m pip install --quiet --target "$HOME/tools" ${tool.packages} && (export PYTHONPATH="$HOME/tools" PATH="$HOME/tools/bin:$PATH"; ${locked ? tool.export : tool.resolve}) >${list}`
+  return {
+    file: locked ? tool.lock : manifest,
+    text: project.read(manifest) ?? "",
+    step: (more) => ({
+      run: `test -d ${pythonPackages} || { ${write} && ${[pipInstall, "-r", list, ...more].join(" ")}; }`,
+    }),
+    notes: locked
+      ? []
+      : [`there is no lock file, so each build installs the latest versions; run ${name} lock and commit it`],
   }
-  const named = listedIn(text) ?? tableIn(text)
-  const list = named.map(shellQuoted).join(" ")
+}
+
+function fromRequirements(project: Project, file: string): PythonInstall {
+  const text = project.read(file) ?? ""
+  const included = project.files.filter(
+    (one) => /^requirements.*\.txt$/.test(one) && text.includes(one.replace(/.*\//, "")),
+  )
+  // The package cache notices changes only in the first of these files.
+  const guard = file === "requirements.txt" && included.length === 0 ? `test -d ${pythonPackages} || ` : ""
   return {
     file,
-    text: named.join("\n"),
-    command: named.length === 0 ? undefined : `test -d ${pythonPackages} || ${pipInstall} ${list}`,
-    notes:
-      named.length === 0
-        ? []
-        : [
-            `build.command repeats the dependencies of ${file}, and uses no lock file; to follow later changes, export them to requirements.txt before you run init`,
-          ],
+    text: [text, ...included.map(project.read)].join("\n"),
+    step: (more) => ({ run: [`${guard}${pipInstall} -r ${file}`, ...more].join(" ") }),
+    notes: [],
   }
-}
-
-/** The list `dependencies` of pyproject.toml. */
-function listedIn(toml: string): readonly string[] | undefined {
-  const list = /^dependencies\s*=\s*\[((?:\s*(?:"[^"]*"|'[^']*'|#.*|,))*)\s*\]/m.exec(toml)?.[1]
-  if (list === undefined) return undefined
-  return [...list.replaceAll(/^\s*#.*$/gm, "").matchAll(/"([^"]*)"|'([^']*)'/g)].map(
-    ([, a, b]) => a ?? b ?? "",
-  )
-}
-
-/** Poetry's or Pipenv's table of packages, as requirements for pip. */
-function tableIn(toml: string): readonly string[] {
-  const table =
-    /^\[(?:tool\.poetry\.dependencies|packages)\]\s*$((?:\n(?!\[).*)*)/m.exec(
-      toml.replaceAll("\r", ""),
-    )?.[1] ?? ""
-  return [...table.matchAll(/^"?([\w.-]+)"?\s*=\s*(.*)/gm)]
-    .filter(
-      ([, name, value = ""]) => name !== "python" && !/optional\s*=\s*true|\b(git|path)\s*=/.test(value),
-    )
-    .map(([, name, value = ""]) => {
-      const extras = /extras\s*=\s*\[([^\]]+)\]/.exec(value)?.[1]?.replaceAll(/["' ]/g, "")
-      const version = /(?:^|version\s*=\s*)["']([^"']*)/.exec(value)?.[1] ?? "*"
-      return `${name}${extras ? `[${extras}]` : ""}${pipRange(version)}`
-    })
-}
-
-function pipRange(version: string): string {
-  const [, sign, lowest = ""] = /^([\^~]?)(\d[\w.*]*)$/.exec(version) ?? []
-  if (sign === undefined) return version === "*" ? "" : version
-  if (sign === "") return `==${lowest}`
-  const numbers = lowest.split(".")
-  const fixed = sign === "~" || numbers[0] === "0" ? 2 : 1
-  return `>=${lowest},==${numbers.slice(0, fixed).join(".")}.*`
 }

@@ -1,26 +1,26 @@
 import { posix } from "node:path"
 import { shellQuoted } from "../../core/model/shell.ts"
 import { findManagePy } from "./django-project.ts"
-import type { Guess } from "./guess.ts"
-import { hostVariable as address, listening } from "./listening.ts"
+import { listening } from "./listening.ts"
 import { nodeBuild } from "./node-project.ts"
+import type { Plan } from "./plan.ts"
+import { parseProcfile } from "./procfile.ts"
 import type { Project } from "./project.ts"
 import { pythonPackages as folder, pipInstall, pythonInstall } from "./python-packages.ts"
 import { healthPath } from "./routes.ts"
+import { hostVariable as address } from "./shell-text.ts"
 import { sourceOf } from "./source.ts"
 
 /** `given`: a command from a Procfile or a stack; without one, only a project with a WSGI module is recognized. */
-export function pythonProject(project: Project, given?: string): Guess | undefined {
+export function pythonProject(project: Project, given?: string): Plan | undefined {
   const declared = pythonInstall(project)
   const isDeclared = declared !== undefined
   const isDjango = findManagePy(project) !== undefined
   if (!isDeclared && !isDjango && !/^(gunicorn|uvicorn) /.test(given ?? "")) return undefined
   const dependencies = declared?.text ?? ""
-  const steps = given === undefined ? undefined : stepsOf(given)
-  const command = steps?.start ?? serving(project, dependencies)
+  const command = given ?? serving(project, dependencies)
   if (command === undefined) return undefined
   const source = sourceOf(project, project.files)
-  const listener = listening(asModule(withBind(withThreads(command, project))), source)
   const missing = [
     ...(isDeclared || !isDjango ? [] : ["django"]),
     ...(/\bgunicorn\b/.test(command) && !/\bgunicorn\b/i.test(dependencies) ? ["gunicorn"] : []),
@@ -28,18 +28,23 @@ export function pythonProject(project: Project, given?: string): Guess | undefin
       ? ["uvicorn"]
       : []),
   ]
-  const install =
-    missing.length === 0 ? declared?.command : [declared?.command ?? pipInstall, ...missing].join(" ")
+  const install = declared?.step(missing) ?? { run: [pipInstall, ...missing].join(" ") }
   const assets = project.read("package.json")?.includes('"build"') ? nodeBuild(project) : undefined
+  const { release = [], processes } = parseProcfile(project.read("Procfile"))
+  const commands = [command, release, processes.map(({ start }) => start)].flat()
   return {
-    ...listener,
+    ...listening(command, source),
     by: declared?.file ?? "manage.py",
+    sources: declared && { build: declared.file },
+    start: command,
     env: { PYTHONPATH: folder },
-    build: [install ?? [], assets?.build ? `{ ${assets.build}; }` : []].flat().join(" && ") || undefined,
+    exports: gunicornSettings(command, project),
+    programs: commands.every((one) => /^python3 [^;&|]*$/.test(one)) ? undefined : [`${folder}/bin`],
+    build: [...(declared || missing.length > 0 ? [install] : []), ...(assets?.build ?? [])],
+    afterBuild: commands.some((one) => /\bpython /.test(one)) ? [pythonAlias] : [],
     buildEnv: assets?.buildEnv,
-    release: steps?.release ? asModule(steps.release) : migrationOf(project, dependencies, command),
+    release: migrationOf(project, dependencies, command),
     health: healthPath(source),
-    adapt: asModule,
     notes: [
       ...(declared?.notes ?? []),
       ...missing.map(
@@ -50,24 +55,22 @@ export function pythonProject(project: Project, given?: string): Guess | undefin
   }
 }
 
-/** Divides a command that migrates or collects static files before it serves. The build collects them anyway. */
-function stepsOf(command: string): { readonly release: string; readonly start: string } {
-  const steps = /\b(cd|export) |["'][^"']*[&;][^"']*["']/.test(command)
-    ? [command]
-    : command.split(/\s*(?:&&|;)\s*/)
-  const before = steps.slice(0, -1).filter((step) => !/collectstatic|makemigrations/.test(step))
-  const migrations = before.filter((step) => /migrate|upgrade/.test(step))
-  const start = [...before.filter((step) => !migrations.includes(step)), ...steps.slice(-1)]
-  return { release: migrations.join(" && "), start: start.join(" && ") }
-}
+/** Debian has only python3. */
+const pythonAlias = {
+  run: `mkdir -p ${folder}/bin && printf '#!/bin/sh\\nexec python3 "$@"\\n' >${folder}/bin/python && chmod +x ${folder}/bin/python`,
+} as const
 
-/** By default, gunicorn serves one request at a time, so a slow upload would stall all others. */
-const withThreads = (command: string, { files }: Project): string =>
-  /\bgunicorn\s[^;&|#]*$/.test(command) &&
-  !/\s(-[wkc]|--(workers?|threads|config))/.test(command) &&
-  !files.includes("gunicorn.conf.py")
-    ? `${command} --threads 8`
-    : command
+/** By default, gunicorn listens on all interfaces, and serves one request at a time, so a slow upload stalls all others. */
+function gunicornSettings(command: string, { files }: Project): Plan["exports"] {
+  if (!/\bgunicorn\s/.test(command)) return undefined
+  const isConfigured =
+    /\s(-[wkc]|--(workers?|threads|config))/.test(command) || files.includes("gunicorn.conf.py")
+  const options = [
+    /\s(-b|--bind)/.test(command) ? [] : `--bind=${address}:$PORT`,
+    isConfigured ? [] : "--threads=8",
+  ].flat()
+  return options.length === 0 ? undefined : { GUNICORN_CMD_ARGS: `"${options.join(" ")} $GUNICORN_CMD_ARGS"` }
+}
 
 /** Alembic's migrations, through Flask-Migrate or directly. */
 function migrationOf({ files }: Project, dependencies: string, start: string): string | undefined {
@@ -81,31 +84,6 @@ function migrationOf({ files }: Project, dependencies: string, start: string): s
   return `${variable}python3 -m flask db upgrade${/^(\.|migrations)$/.test(directory) ? "" : ` -d ${directory}`}`
 }
 
-/** Makes a final gunicorn command listen on the instance's address. */
-const withBind = (command: string): string =>
-  /\bgunicorn\s[^;&|#'"]*$/.test(command) && !/\$\{?PORT\b/.test(command)
-    ? `${command.replace(/\s(-b|--bind)[= ]\S+/, "")} --bind ${address}:$PORT`
-    : command
-
-/** The PATH lacks the folder of packages' commands, but Python finds their modules. */
-const asModule = (command: string): string =>
-  command.replaceAll(
-    /"[^"]*"|'[^']*'|((?:^|[;&|])\s*(?:\w+=\S+\s+)*)([\w-]+)(?=\s|$)/g,
-    (text, before?: string, name: string = "") => {
-      if (name === "python") return `${before}python3`
-      return modules.has(name) ? `${before}python3 -m ${modules.get(name)}` : text
-    },
-  )
-
-const modules: ReadonlyMap<string, string> = new Map([
-  ...["gunicorn", "uvicorn", "hypercorn", "daphne", "flask", "celery", "alembic", "dramatiq"].map(
-    (name) => [name, name] as const,
-  ),
-  ["waitress-serve", "waitress"],
-  ["django-admin", "django"],
-  ["rq", "rq.cli"],
-])
-
 function serving(project: Project, dependencies: string): string | undefined {
   const depends = (name: string) => new RegExp(`^[\\s"']*${name}\\b`, "im").test(dependencies)
   const wsgi = project.files.find((file) => /^(\w[\w-]*\/)*wsgi\.py$/.test(file))
@@ -115,7 +93,7 @@ function serving(project: Project, dependencies: string): string | undefined {
     const path = base === "." ? "" : ` --pythonpath ${base}`
     const name =
       /\bapplication\b/.test(project.read(wsgi) ?? "") || manage !== undefined ? "application" : "app"
-    return `gunicorn ${moduleOf(posix.relative(base, wsgi))}:${name}${path} --threads 8 --bind ${address}:$PORT`
+    return `python3 -m gunicorn ${moduleOf(posix.relative(base, wsgi))}:${name}${path} --threads 8 --bind ${address}:$PORT`
   }
   if (project.files.includes("manage.py")) return `python3 manage.py runserver ${address}:$PORT --noreload`
   return undefined

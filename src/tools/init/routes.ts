@@ -1,5 +1,5 @@
 import { isRepeatable } from "../../core/responses/repeatable.ts"
-import { union } from "./guess.ts"
+import { union } from "./plan.ts"
 
 const healthRoute =
   /["'`\s](\/(?:[\w-]+\/)*(?:healthz?|health[-_]?check|livez|readyz|alive|heartbeat|ping))\/?["'`]/g

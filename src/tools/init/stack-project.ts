@@ -1,6 +1,6 @@
-import type { Guess } from "./guess.ts"
 import { listening } from "./listening.ts"
-import { nodeBuild, nodeFramework } from "./node-project.ts"
+import { installedPrograms, nodeBuild, nodeFramework } from "./node-project.ts"
+import type { Plan } from "./plan.ts"
 import type { Project } from "./project.ts"
 import { pythonProject } from "./python-project.ts"
 import { healthPath } from "./routes.ts"
@@ -8,7 +8,7 @@ import { isTest, sourceOf } from "./source.ts"
 import type { Marker, Stack } from "./stacks.ts"
 
 /** Applies the first stack that the project matches. `given`: a command that takes precedence over the stack's. */
-export function stackProject(stacks: readonly Stack[], project: Project, given?: string): Guess | undefined {
+export function stackProject(stacks: readonly Stack[], project: Project, given?: string): Plan | undefined {
   for (const stack of stacks) {
     const marker = markerOf(stack, project)
     if (marker) return apply(stack, marker, project, given)
@@ -30,7 +30,7 @@ function markerOf({ file: path, text, beside, prefers }: Stack, project: Project
   return undefined
 }
 
-function apply(stack: Stack, marker: Marker, project: Project, given: string | undefined): Guess {
+function apply(stack: Stack, marker: Marker, project: Project, given: string | undefined): Plan {
   const {
     name,
     file,
@@ -53,32 +53,27 @@ function apply(stack: Stack, marker: Marker, project: Project, given: string | u
     node: () => nodeFramework(project),
     assets: () => nodeBuild(project),
   }
-  const installed: Partial<Guess> = (packages && installers[packages]()) ?? {}
-  const steps = [installed.build ?? [], build ? command(build) : []]
+  const installed: Partial<Plan> = (packages && installers[packages]()) ?? {}
+  const steps = [installed.build ?? [], build ? [{ run: command(build) }] : []]
   const readsOwnPort = given !== undefined || /^\.\/\S+$/.test(own)
-  const listener = readsOwnPort ? listening(installed.adapt?.(own) ?? own, source) : undefined
-  const found: Guess = {
+  const listener = readsOwnPort ? listening(own, source) : undefined
+  const plan: Plan = {
     health: healthPath(source),
     ...installed,
     ...keys,
     by: name,
-    start: packages === "python" && installed.start ? installed.start : (listener?.start ?? own),
-    declaredStart: packages === "python" ? installed.declaredStart : listener?.declaredStart,
+    start: own,
+    listen: listener?.listen,
+    programs: installed.programs ?? (packages === "node" && given ? [installedPrograms] : undefined),
     env: { ...installed.env, ...env },
     buildEnv: { ...installed.buildEnv, ...keys.buildEnv },
     // Assets may import files from the framework's packages.
-    build:
-      (packages === "assets"
-        ? steps.toReversed().map((step) => [step].flat().map((one) => `{ ${one}; }`))
-        : steps
-      )
-        .flat()
-        .join(" && ") || undefined,
+    build: (packages === "assets" ? steps.toReversed() : steps).flat(),
     notes: [
       ...(installed.notes ?? []),
       ...notes.flatMap((note) => (note.unless?.test(source) ? [] : note.text)),
     ],
     doubts: listener?.doubts,
   }
-  return adjust?.(found, project) ?? found
+  return adjust?.(plan, project) ?? plan
 }

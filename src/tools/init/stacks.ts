@@ -1,8 +1,8 @@
 import { posix } from "node:path"
-import type { Guess } from "./guess.ts"
-import { hostVariable as host } from "./listening.ts"
 import { readPackage } from "./package-json.ts"
+import { type Plan, withInstall } from "./plan.ts"
 import type { Project } from "./project.ts"
+import { hostVariable as host } from "./shell-text.ts"
 
 /** The file by which a stack was recognized, and the first group that its `text` captured. */
 export type Marker = { readonly file: string; readonly name: string }
@@ -13,7 +13,7 @@ type Command = string | ((marker: Marker, given?: string) => string)
 /** A first guess for a framework or a language. The trial run corrects what it gets wrong. */
 export type Stack = Partial<
   Pick<
-    Guess,
+    Plan,
     | "afterBuild"
     | "readsForwardedFor"
     | "buildEnv"
@@ -36,7 +36,7 @@ export type Stack = Partial<
   readonly prefers?: RegExp
   /** Installs the project's packages, and runs its `build` script. That comes before `build`, except for `assets`. */
   readonly packages?: "node" | "python" | "assets"
-  readonly adjust?: (found: Guess, project: Project) => Guess
+  readonly adjust?: (plan: Plan, project: Project) => Plan
   readonly build?: Command
   readonly start: Command
   /** Shown unless the project's code matches `unless`. */
@@ -74,7 +74,7 @@ const phpRouter = [
 ].join(" ")
 
 const php = (root: string): Pick<Stack, "afterBuild" | "start" | "env"> => ({
-  afterBuild: [`echo '${phpRouter}' > .immunity-router.php`],
+  afterBuild: [{ run: `echo '${phpRouter}' > .immunity-router.php` }],
   start: `php -d variables_order=EGPCS -d display_errors=0 -d session.save_path="$TMPDIR" -S ${host}:$PORT -t ${root} "$PWD/.immunity-router.php"`,
   env: { PHP_CLI_SERVER_WORKERS: "8" },
 })
@@ -101,41 +101,41 @@ const jvm: Pick<Stack, "file" | "build" | "start" | "exports"> = {
 }
 
 /** Many projects use Composer only for their development tools. */
-const withComposerIfNeeded = (found: Guess, project: Project): Guess =>
+const withComposerIfNeeded = (plan: Plan, project: Project): Plan =>
   /"autoload"|"require"\s*:\s*\{[^{}]*"[\w.-]+\/[\w.-]+"\s*:/.test(project.read("composer.json") ?? "")
-    ? found
-    : { ...found, build: undefined }
+    ? plan
+    : { ...plan, build: undefined }
 
 /** With TypeScript files outside of src, the compiler keeps the folder's name. The trial finds other places. */
-function withNestOutput(found: Guess, project: Project): Guess {
+function withNestOutput(plan: Plan, project: Project): Plan {
   const { scripts = {} } = readPackage(project) ?? {}
   const declared = /\bnode (?:\.\/)?(dist\/[\w./-]+)$/.exec(scripts["start:prod"] ?? "")?.[1]
   return {
-    ...found,
-    start: found.start === "node dist/main.js" && declared ? `node ${declared}` : found.start,
+    ...plan,
+    start: plan.start === "node dist/main.js" && declared ? `node ${declared}` : plan.start,
     build:
       "build" in scripts
-        ? found.build
-        : `${found.build?.replace(" --omit=dev", "")} && npx --no-install nest build`,
+        ? plan.build
+        : [...(withInstall(plan, { omitsDev: false }).build ?? []), { run: "npx --no-install nest build" }],
   }
 }
 
 /** Without a worker, jobs such as sending mail are stored but never run. A Procfile's process types replace this. */
-function withRailsJobs(found: Guess, project: Project): Guess {
+function withRailsJobs(plan: Plan, project: Project): Plan {
   const gems = project.read("Gemfile") ?? ""
   if (
     /^\s*gem ["']solid_queue/m.test(gems) &&
     project.read("config/puma.rb")?.includes("SOLID_QUEUE_IN_PUMA")
   )
-    return { ...found, env: { ...found.env, SOLID_QUEUE_IN_PUMA: "1" } }
+    return { ...plan, env: { ...plan.env, SOLID_QUEUE_IN_PUMA: "1" } }
   const workers = { solid_queue: "rails solid_queue:start", sidekiq: "sidekiq", good_job: "good_job start" }
   const processes = Object.entries(workers)
     .filter(([gem]) => new RegExp(`^\\s*gem ["']${gem}["']`, "m").test(gems))
     .map(([, command]) => ({ name: "worker", start: `bundle exec ${command}`, isSingleton: false }))
-  return { ...found, processes: processes.slice(0, 1) }
+  return { ...plan, processes: processes.slice(0, 1) }
 }
 
-function railsDatabase(project: Project): Pick<Guess, "hasSqlite"> {
+function railsDatabase(project: Project): Pick<Plan, "hasSqlite"> {
   const [, production = ""] = (project.read("config/database.yml") ?? "").split(/^production:/m)
   return /^\s*database:\s*["']?storage\/.*\.sqlite3?\b/m.test(production) ? { hasSqlite: true } : {}
 }
@@ -158,7 +158,7 @@ export const frameworks: readonly Stack[] = [
     variables: ["SECRET_KEY_BASE"],
     data: ["storage"],
     writable: ["tmp", "log"],
-    adjust: (found, project) => ({ ...withRailsJobs(found, project), ...railsDatabase(project) }),
+    adjust: (plan, project) => ({ ...withRailsJobs(plan, project), ...railsDatabase(project) }),
   },
   {
     name: "Laravel",
@@ -254,10 +254,10 @@ export const frameworks: readonly Stack[] = [
     ...dependsOn("@adonisjs/core"),
     start: "cd build && node bin/server.js",
     env: loopback,
-    adjust: (found, project) =>
+    adjust: (plan, project) =>
       project.read("package.json")?.includes('"@adonisjs/lucid"')
-        ? { ...found, release: "cd build && node ace.js migration:run --force", otherReleases: [] }
-        : found,
+        ? { ...plan, release: "cd build && node ace.js migration:run --force", otherReleases: [] }
+        : plan,
   },
   {
     name: "NestJS",
@@ -281,7 +281,7 @@ export const others: readonly Stack[] = [
     text: /^(\w+)(?:\s*:[^=\n]+)?\s*=\s*(?:FastAPI|Starlette|Quart)\(|^(app)(?:: \w+)? = \w+\(\)(?<=\bFastAPI\([\s\S]*)/m,
     prefers: /^(\w+\/)*(main|asgi|app)\.py\n/,
     packages: "python",
-    start: (marker) => `uvicorn ${moduleOf(marker)}:${marker.name} --host ${host} --port $PORT`,
+    start: (marker) => `python3 -m uvicorn ${moduleOf(marker)}:${marker.name} --host ${host} --port $PORT`,
     // With *, uvicorn takes the first address of X-Forwarded-For, which the client wrote. gunicorn reads the
     // variable without the prefix too, and its older versions reject ranges.
     env: {
@@ -296,7 +296,7 @@ export const others: readonly Stack[] = [
     prefers: /^(\w+\/)*wsgi\.py\n/,
     packages: "python",
     start: (marker) =>
-      `gunicorn '${moduleOf(marker).replace(/\.__init__$/, "")}:${marker.name.replace(/^create_app$/, "$&()")}' --threads 8 --bind ${host}:$PORT`,
+      `python3 -m gunicorn '${moduleOf(marker).replace(/\.__init__$/, "")}:${marker.name.replace(/^create_app$/, "$&()")}' --threads 8 --bind ${host}:$PORT`,
     env: { FORWARDED_ALLOW_IPS: "*" },
     notes: [
       {

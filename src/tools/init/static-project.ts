@@ -55,14 +55,13 @@ export function setting(project: Project, tool: string, key: string): string | u
   return new RegExp(`\\b${key}:\\s*(?:[\\w.]+\\([\\w.]+,\\s*)?["'](?:\\./)?([\\w./-]+)["']`).exec(code)?.[1]
 }
 
+export const publicVariable = /^(VITE|NEXT_PUBLIC|REACT_APP|VUE_APP|GATSBY|PUBLIC)_(?!(URL|ORIGIN)$)/
+
 /** Variables that a front-end build inlines into its bundles. */
 export function publicVariables(project: Project): readonly string[] {
   const names = project.files
     .filter((path) => /\.([cm]?[jt]sx?|vue|svelte|astro)$/.test(path))
-    .flatMap(
-      (path) =>
-        project.read(path)?.match(/(?<=\benv\.)(VITE|NEXT_PUBLIC|REACT_APP|VUE_APP|GATSBY|PUBLIC)_\w+/g) ??
-        [],
-    )
+    .flatMap((path) => project.read(path)?.match(/(?<=\benv\.)\w+/g) ?? [])
+    .filter((name) => publicVariable.test(name))
   return [...new Set(names)].sort()
 }

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { found } from "./detect.fixture.ts"
+import { commandsFor } from "./detect.fixture.ts"
 
 const listens = "app.listen(process.env.PORT)"
 const frontend = {
@@ -16,21 +16,18 @@ it("builds the front end that a server in another folder publishes", () => {
   const root = {
     "package.json": { scripts: { start: "cd client && npm run build && cd ../backend && npm start" } },
   }
-  expect(found({ ...root, ...frontend, ...backend('express.static("../client/dist")') })).toMatchObject({
-    folder: "backend",
-    start: "node server.js",
-    build: expect.stringMatching(/^\(cd client .*npm ci.*npm run build.*cd backend .*npm install/),
-    data: ["backend/uploads"],
-  })
-})
-
-it("copies a front end into the empty folder from which the server publishes it", () => {
-  const known = found({ ...frontend, ...backend('sendFile(join(__dirname, "public/index.html"))') })
-  expect(known?.build).toMatch(/npm run build.* cp -R client\/dist\/\. backend\/public$/)
+  expect(commandsFor({ ...root, ...frontend, ...backend('express.static("../client/dist")') })).toMatchObject(
+    {
+      folder: "backend",
+      start: "cd backend && npm start",
+      build: expect.stringMatching(/^\(cd client .*npm ci.*npm run build.*cd backend .*npm install/),
+      data: ["backend/uploads"],
+    },
+  )
 })
 
 it("says that a front end which the server does not publish is another application", () => {
-  const known = found({
+  const known = commandsFor({
     ...frontend,
     "backend/requirements.txt": "flask",
     "backend/app.py": "app = Flask(__name__)",
@@ -41,8 +38,8 @@ it("says that a front end which the server does not publish is another applicati
 
 it("installs a front end that the root's script only builds", () => {
   const scripts = { start: "node server.js", build: "npm run build --prefix client" }
-  const known = found({ ...frontend, "package.json": { scripts }, "server.js": listens })
-  expect(known?.build).toBe("(cd client && { test -d node_modules || npm ci; }) && { npm run build; }")
+  const known = commandsFor({ ...frontend, "package.json": { scripts }, "server.js": listens })
+  expect(known?.build).toBe("(cd client && { test -d node_modules || npm ci; }) && npm run build")
 })
 
 const workspace = {
@@ -67,10 +64,10 @@ it.each([
     "pnpm install --frozen-lockfile && pnpm --filter '{./apps/web}...' run build",
   ],
 ])("builds a package with those that it uses from the root of %j", (root, build) => {
-  expect(found({ ...root, ...workspace }, undefined, "apps/web")).toMatchObject({
+  expect(commandsFor({ ...root, ...workspace }, undefined, "apps/web")).toMatchObject({
     build,
     folder: "apps/web",
-    declaredStart: "next start",
+    start: "cd apps/web && npm start",
     writable: ["apps/web/.next/cache", "apps/web/.next/server"],
     services: [{ name: "postgresql" }],
     variables: [],

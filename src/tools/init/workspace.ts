@@ -1,10 +1,10 @@
 import { dirname } from "node:path"
 import { shellPath, shellQuoted } from "../../core/model/shell.ts"
 import { membersOf } from "../../providers/source/unused-folders.ts"
-import type { Guess } from "./guess.ts"
 import { productionBuild } from "./node-build.ts"
 import { dependenciesOf, readPackage } from "./package-json.ts"
 import { lockFileNotes, packageManagerOf } from "./package-manager.ts"
+import type { Plan } from "./plan.ts"
 import type { Project } from "./project.ts"
 
 /** The folders of the packages of an npm, pnpm or Yarn workspace. */
@@ -31,9 +31,9 @@ function withDependencies(project: Project, folders: readonly string[]): readonl
 export function workspaceBuild(
   project: Project,
   folders: readonly string[],
-): Pick<Guess, "build" | "buildEnv" | "packages" | "notes"> {
+): Pick<Plan, "build" | "buildEnv" | "packages" | "notes"> {
   const packageManager = packageManagerOf(project, readPackage(project)?.packageManager)
-  const { manager, install } = packageManager
+  const { manager } = packageManager
   const packages = withDependencies(project, folders)
   const builds = packages.some((at) => readPackage(project, `${at}/package.json`)?.scripts?.build)
   const build =
@@ -41,7 +41,7 @@ export function workspaceBuild(
       ? `pnpm ${folders.map((at) => `--filter ${shellQuoted(`{./${at}}...`)}`).join(" ")} run build`
       : `npm run build --if-present ${packages.map((at) => `-w ${shellPath(at)}`).join(" ")}`
   return {
-    build: builds ? `${install} && ${build}` : install,
+    build: [{ install: packageManager }, ...(builds ? [{ run: build }] : [])],
     buildEnv: productionBuild(manager),
     packages,
     notes: lockFileNotes(packageManager),

@@ -7,7 +7,7 @@ const program = join(fetchedPrograms("gitea", "IMMUNITY_GITEA"), "gitea")
 const password = "a long password for tests"
 const footer = "custom/templates/custom/footer.tmpl"
 
-/** The released program with its settings, and no file that says how to start it. */
+/** The released program with its settings. */
 export const gitea: Application = {
   name: "gitea",
   needs: [program],
@@ -16,6 +16,7 @@ export const gitea: Application = {
     const secret = async (kind: string): Promise<string> =>
       (await project.run(program, "generate", "secret", kind)).trim()
     project.write({
+      Procfile: "web: ./gitea web --port $PORT\n",
       [footer]: "version-1\n",
       "custom/conf/app.ini": `[database]
 DB_TYPE = sqlite3

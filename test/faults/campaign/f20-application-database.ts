@@ -98,7 +98,6 @@ class Service {
       app: name,
       start: "node server.js",
       env: { PGPORT: String(databasePort) },
-      build: undefined,
       health: undefined,
       test: undefined,
       keepFor: "1h",

@@ -1,90 +1,45 @@
 import { type Diagnosis, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf, listeningProblem } from "../../../agent/diagnosis/remedy.ts"
+import type { InstanceSockets } from "../../../ports/compute.ts"
 import { buildHost } from "../../../preflight/throwaway/stand-ins.ts"
-import { type Guess, isImage } from "../guess.ts"
-import { builtOutputs } from "./built-outputs.ts"
+import { isImage, type Plan } from "../plan.ts"
 import { withObservedServices } from "./connections.ts"
 import { correctionOf } from "./corrections.ts"
-import { otherStarts } from "./other-starts.ts"
 import { placeWrites } from "./place-writes.ts"
 import type { RunReport } from "./run-report.ts"
 import { missingSettings } from "./settings-template.ts"
 import { committedHost } from "./source-archive.ts"
-import {
-  type Context,
-  nextVariant,
-  retry,
-  type Step,
-  type Stopped,
-  type TrialState,
-  withAlternatives,
-} from "./trial-state.ts"
+import { type Context, type Correction, retry, type Step, stopped } from "./trial-state.ts"
 
-/** Corrects the cause of a failed run, tries another variant, or stops with what is missing. */
-export function afterFailure(
-  trial: TrialState,
-  observation: RunReport,
-  problem: string,
-  context: Context,
-): Step {
-  const { outcome, log, writes, help = "" } = observation
+/** Corrects the cause of a failed run, or stops with what is missing. */
+export function afterFailure(before: Plan, report: RunReport, problem: string, context: Context): Step {
+  const { outcome, log, writes } = report
   const sockets = outcome.kind === "not-listening" ? outcome.sockets : undefined
   const listensElsewhere = sockets !== undefined && listeningProblem(sockets) !== undefined
   const diagnosis = listensElsewhere ? undefined : diagnose(log)
-  const cause = diagnosis?.cause
   const corrected = listensElsewhere
-    ? undefined
-    : correctionOf({
-        ...observation,
-        ...context,
-        found: trial.found,
-        cause,
-        hasServed: trial.isConfined && typeof trial.found.start === "string",
-      })
-  if (corrected) return retry({ ...trial, found: corrected.found }, corrected.because)
-  const found = withoutGuesses(
-    withObservedServices(placeWrites(trial.found, writes, context.files), observation),
-  )
-  const isAboutCommand =
-    cause === undefined || cause.kind === "unknown-option" || cause.kind === "port-unavailable"
-  const isMissingFile =
-    cause?.kind === "missing-file" || (cause?.kind === "missing-program" && cause.name.includes("/"))
-  const stopped: Stopped = {
-    kind: "stopped",
-    found,
-    problem: explained(problem, diagnosis, observation, found, context),
-    log,
-    hasBuildFailed: outcome.kind === "build-failed",
-    isPlausible: trial.isConfined
-      ? typeof found.start === "string" ||
-        (isImage(found) && (outcome.kind === "release-failed" || cause?.kind === "database-unreachable"))
-      : listensElsewhere || outcome.kind === "running" || !(isAboutCommand || isMissingFile),
-  }
-  const because = diagnosis?.isError ? diagnosis.line : problem.replace(/\. .*/, "")
-  const { start, worker } = trial.found
-  if (trial.isConfined) return nextVariant(trial, stopped, because)
-  const hasStartFailed = outcome.kind === "exited" || outcome.kind === "not-listening"
-  if (typeof start !== "string" || worker || !hasStartFailed || !(isAboutCommand || isMissingFile))
-    return stopped
-  const starts = isMissingFile ? [] : otherStarts({ start, help, source: context.source, sockets })
-  const alternatives = [
-    // The guesses of detection come first, with the corrections since then.
-    ...trial.pending.map((other) =>
-      typeof other.start === "string" ? { ...trial.found, start: other.start } : other,
-    ),
-    ...(isMissingFile && found.env.NODE_ENV ? builtOutputs(trial.found, context) : []),
-    ...starts.map((other) => ({ ...trial.found, start: other })),
-  ]
-  return nextVariant(withAlternatives(trial, alternatives), stopped, because)
+    ? withObservedPort(before, sockets)
+    : correctionOf({ ...report, ...context, plan: before, cause: diagnosis?.cause })
+  if (corrected && context.mayUse(corrected.plan)) return retry(corrected)
+  const plan = withoutGuesses(withObservedServices(placeWrites(before, writes, context.files), report))
+  return stopped(plan, explained(problem, diagnosis, report, plan, context), log)
+}
+
+/** An image need not expose the port that it listens on. */
+function withObservedPort(plan: Plan, { listeners, port }: InstanceSockets): Correction | undefined {
+  const ports = listeners.flatMap((one) => (one.isLoopback ? [] : one.port))
+  if (!isImage(plan) || ports.length === 0 || listeners.some((one) => one.port === port)) return undefined
+  const PORT = String(Math.min(...ports))
+  return { plan: { ...plan, env: { ...plan.env, PORT } }, because: `it listens on port ${PORT}` }
 }
 
 /** Stand-ins that did not help are nothing to ask the user for. */
-const withoutGuesses = (found: Guess): Guess => {
-  const isKnown = (name: string): boolean => !found.guessedVariables?.includes(name)
+const withoutGuesses = (plan: Plan): Plan => {
+  const isKnown = (name: string): boolean => !plan.guessedVariables?.includes(name)
   return {
-    ...found,
-    variables: found.variables?.filter(isKnown),
-    buildConfig: found.buildConfig?.filter(isKnown),
+    ...plan,
+    variables: plan.variables?.filter(isKnown),
+    buildConfig: plan.buildConfig?.filter(isKnown),
   }
 }
 
@@ -92,24 +47,28 @@ function explained(
   problem: string,
   diagnosis: Diagnosis | undefined,
   { outcome, log, connections }: RunReport,
-  found: Guess,
+  plan: Plan,
   { app, isIsolated, project }: Context,
 ): string {
-  const settings = missingSettings(project, log)
+  // The log of an image's build names every file that it copies.
+  const settings =
+    outcome.kind === "build-failed" && isImage(plan) ? undefined : missingSettings(project, log)
   if (settings !== undefined) return settings
   if (log.includes(committedHost))
     return "a committed .env file overrides the database's address. Remove that line from the file, or let variables take precedence over it"
-  if (outcome.kind === "build-failed" && log.includes(buildHost))
-    return "its build connects to the database, which the trial provides only to a built release. Move that step to release, or render those pages on request; the first release shows whether the rest works"
+  if (log.includes(buildHost))
+    return outcome.kind === "build-failed"
+      ? "its build connects to the database, which the trial provides only to a built release. Move that step to release, or render those pages on request; the first release shows whether the rest works"
+      : "its build stores the address of the database, which differs between regions. Read that variable when the application starts"
   const isUnreachable = diagnosis?.cause?.kind === "database-unreachable"
   if (isUnreachable && !isIsolated)
     return "it needs its database, which the trial provides only without --trial-network"
   // The reason of a failed build already quotes its log.
   if (!diagnosis || outcome.kind === "build-failed" || !(diagnosis.isError || outcome.kind === "exited"))
     return problem
-  if (isUnreachable && connections.length === 0)
+  if (isUnreachable && connections.length === 0 && !plan.imageServices?.length)
     return `${problem}: ${diagnosis.line.replace(/\.$/, "")}. The trial found no variable that leads it to a disposable database; read the whole address from one, such as DATABASE_URL`
   // The trial has already set every variable that it could.
   const isSet = isUnreachable || diagnosis.cause?.kind === "missing-variable"
-  return `${problem}: ${isSet ? diagnosis.line : explanationOf(diagnosis, { app, isImage: isImage(found) })}`
+  return `${problem}: ${isSet ? diagnosis.line : explanationOf(diagnosis, { app, isImage: isImage(plan) })}`
 }

@@ -1,41 +1,40 @@
 import { causesIn, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf } from "../../../agent/diagnosis/remedy.ts"
 import { copiedData } from "../copied-data.ts"
-import { type Guess, isImage } from "../guess.ts"
+import { isImage, type Plan } from "../plan.ts"
 import { javaTemporaryFolder } from "../stacks.ts"
 import { singleWriterFile } from "./place-writes.ts"
 import { failureOf } from "./problems.ts"
 import { type Coexistence, isBroken, type RunReport, type Site } from "./run-report.ts"
-import { type Context, nextVariant, retry, type Step, type TrialState } from "./trial-state.ts"
+import { type Context, retry, type Step, stopped } from "./trial-state.ts"
 
 /** The result of a read-only run that has served, and of the instances that followed it. */
 export function conclude(
-  trial: TrialState,
-  found: Guess,
+  plan: Plan,
   site: Site | undefined,
   { coexistence, log, pagesLog = "", connections, tableCount }: RunReport,
   { app }: Context,
 ): Step {
-  const { restartFailed, repeatFailed, sharedFiles: [shared] = [] } = coexistence ?? {}
+  const { restartFailed, repeatFailed, workerFailed, sharedFiles: [shared] = [] } = coexistence ?? {}
   if (repeatFailed !== undefined) {
     const problem = `its release command works once, but every release runs it, and it fails the second time: ${diagnose(repeatFailed)?.line ?? "no output"}`
-    return { kind: "stopped", found, problem, log: repeatFailed, isPlausible: true }
+    return stopped(plan, problem, repeatFailed)
+  }
+  if (workerFailed !== undefined) {
+    const problem = `its process type ${workerFailed.name} ${workerFailed.because}: ${diagnose(workerFailed.log)?.line ?? "no output"}`
+    return stopped(plan, problem, workerFailed.log)
   }
   if (restartFailed !== undefined) {
     const problem = `it runs once, but a new instance fails on the data that the first one left: ${diagnose(restartFailed)?.line ?? "no output"}`
-    return nextVariant(
-      trial,
-      { kind: "stopped", found, problem, log: restartFailed, isPlausible: true },
-      problem,
-    )
+    return stopped(plan, problem, restartFailed)
   }
-  const isJava = typeof found.start === "string" && /\bjava\b/.test(found.start)
-  if (shared !== undefined && isJava && found.exports?.JAVA_TOOL_OPTIONS === undefined)
-    return retry(
-      { ...trial, found: { ...found, exports: { ...found.exports, ...javaTemporaryFolder } } },
-      `it writes ${shared}`,
-    )
-  const singleton = (coexistence && singletonOf(coexistence)) ?? found.singleton
+  const isJava = typeof plan.start === "string" && /\bjava\b/.test(plan.start)
+  if (shared !== undefined && isJava && plan.exports?.JAVA_TOOL_OPTIONS === undefined)
+    return retry({
+      plan: { ...plan, exports: { ...plan.exports, ...javaTemporaryFolder } },
+      because: `it writes ${shared}`,
+    })
+  const singleton = (coexistence && singletonOf(coexistence)) ?? plan.singleton
   const missing = site?.pages.slice(1).find(({ status }) => status === 404)
   const refused = causesIn(log).find(({ cause }) => cause?.kind === "read-only")
   const broken = site?.otherPages.find(isBroken)
@@ -43,7 +42,7 @@ export function conclude(
   const notes = [
     broken &&
       `${failureOf(broken)} in the trial, which has no network and no sign-in${reason?.isError ? `: ${reason.line}` : ""}`,
-    refused && `it runs, but it logged: ${explanationOf(refused, { app, isImage: isImage(found) })}`,
+    refused && `it runs, but it logged: ${explanationOf(refused, { app, isImage: isImage(plan) })}`,
     shared &&
       `it writes ${shared} instead of using $TMPDIR, which counts as drift, so drift is only reported`,
     singleton &&
@@ -58,23 +57,25 @@ export function conclude(
     missing &&
       `its first page refers to ${missing.path}, which returns 404; check that the build creates static files and that the application serves them`,
     tableCount &&
-      found.release === undefined &&
-      found.otherReleases?.length &&
-      "what" in copiedData(found) &&
+      plan.release === undefined &&
+      plan.otherReleases?.length &&
+      "what" in copiedData(plan) &&
       "it migrates when it starts, so its migrations get no trial and no snapshot; move that command to release.run, and set release.copy to true",
-    found.processes?.length && "the trial did not start the process types",
+    site?.development &&
+      `its image starts a development server: ${site.development.evidence}. Prefer one for production, such as gunicorn`,
+    plan.writable?.includes("/") &&
+      "it changes files of its image, so each instance gets a private layer, which is discarded with it. If users' files land there, the status says so",
   ].filter((note) => typeof note === "string")
   const drift = shared === undefined ? undefined : "report"
-  const result = {
+  return {
     kind: "works",
     site,
     connections,
-    found: { ...found, singleton, drift, notes: [...found.notes, ...notes] },
-  } as const
-  return refused ? nextVariant(trial, result, `it logged: ${refused.line}`) : result
+    plan: { ...plan, singleton, drift, notes: [...plan.notes, ...notes] },
+  }
 }
 
-function singletonOf({ secondFailed, dataFiles }: Coexistence): Guess["singleton"] {
+function singletonOf({ secondFailed, dataFiles }: Coexistence): Plan["singleton"] {
   if (secondFailed !== undefined)
     return diagnose(secondFailed)?.cause?.kind === "port-unavailable"
       ? { scope: "server", because: "it also listens on a fixed port" }

@@ -1,46 +1,29 @@
-import { posix } from "node:path"
 import type { Connection } from "../../../preflight/throwaway/routes.ts"
-import type { ServiceRequest } from "../../../preflight/throwaway/service-script.ts"
 import { buildHost } from "../../../preflight/throwaway/stand-ins.ts"
 import { type ServiceName, services } from "../../../services/engines.ts"
-import type { Guess, ServiceUse } from "../guess.ts"
-import type { Project } from "../project.ts"
+import type { Plan, ServiceUse } from "../plan.ts"
 import { postgresqlVariables, serviceUse } from "../variables/connections.ts"
-import { declaredUses, externalUses } from "../variables/declarations.ts"
+import { declaredUses } from "../variables/declarations.ts"
 import type { RunReport } from "./run-report.ts"
 import type { Context, Correction } from "./trial-state.ts"
 
-export const serviceRequests = (found: Guess, project: Project): readonly ServiceRequest[] =>
-  externalUses(found).map(({ name, databases, users, schemaFile }) => ({
-    name,
-    databases,
-    users,
-    sql:
-      schemaFile &&
-      project.files
-        .filter((file) => posix.matchesGlob(file, schemaFile))
-        .toSorted()
-        .map(project.read)
-        .join(";\n"),
-  }))
-
-export const mainService = ({ services: uses = [] }: Guess): ServiceUse | undefined =>
+export const mainService = ({ services: uses = [] }: Plan): ServiceUse | undefined =>
   uses.find(({ name }) => name !== "redis")
 
-export const sqlService = ({ services: uses = [] }: Guess): ServiceUse | undefined =>
+export const sqlService = ({ services: uses = [] }: Plan): ServiceUse | undefined =>
   uses.find(({ name }) => services[name].sql)
 
-export const withService = (found: Guess, use: ServiceUse): Guess => ({
-  ...found,
-  services: found.services?.some(({ name }) => name === use.name)
-    ? found.services.map((other) => (other.name === use.name ? use : other))
-    : [...(found.services ?? []), use],
+export const withService = (plan: Plan, use: ServiceUse): Plan => ({
+  ...plan,
+  services: plan.services?.some(({ name }) => name === use.name)
+    ? plan.services.map((other) => (other.name === use.name ? use : other))
+    : [...(plan.services ?? []), use],
 })
 
-export const withoutService = (found: Guess, use: ServiceUse | undefined): Guess => ({
-  ...found,
-  services: found.services?.filter(({ name }) => name !== use?.name),
-  buildConfig: found.buildConfig?.filter((key) => !use?.variables.some(({ name }) => name === key)),
+export const withoutService = (plan: Plan, use: ServiceUse | undefined): Plan => ({
+  ...plan,
+  services: plan.services?.filter(({ name }) => name !== use?.name),
+  buildConfig: plan.buildConfig?.filter((key) => !use?.variables.some(({ name }) => name === key)),
 })
 
 export const isUsed = ({ name }: ServiceUse, connections: readonly Connection[]): boolean =>
@@ -48,17 +31,19 @@ export const isUsed = ({ name }: ServiceUse, connections: readonly Connection[])
 
 /** Adds a service that the application called. It replaces a main database that was never called. */
 export function withCalledService(
-  found: Guess,
+  plan: Plan,
   { connections }: RunReport,
   { catalog, project }: Context,
 ): Correction | undefined {
-  const called = connections.find(({ service }) => !found.services?.some(({ name }) => name === service))
+  // A Compose file has all the services of its application.
+  if (plan.leftOut) return undefined
+  const called = connections.find(({ service }) => !plan.services?.some(({ name }) => name === service))
   if (!called) return undefined
-  const main = mainService(found)
+  const main = mainService(plan)
   const isMain = called.service !== "redis" && !(main && isUsed(main, connections))
   const use = serviceUse(called.service, project, catalog, isMain)
   return {
-    found: withService(isMain ? withoutService(found, main) : found, use),
+    plan: withService(isMain ? withoutService(plan, main) : plan, use),
     because: `it connects to ${services[called.service].title}`,
   }
 }
@@ -76,18 +61,26 @@ const refusedLogin: Readonly<Record<ServiceName, RegExp>> = {
 
 /** Adapts a declared service that the application could not use, or else leaves that server to the user. */
 export function withUsableService(
-  found: Guess,
+  plan: Plan,
   { outcome, connections, log, pagesLog = "" }: RunReport,
 ): Correction | undefined {
-  for (const use of declaredUses(found)) {
+  for (const use of declaredUses(plan)) {
     const { title } = services[use.name]
     const insistsOnTls = use.name === "postgresql" && wantsTls.test(log + pagesLog)
     if (insistsOnTls && !use.expectsTls)
       return {
-        found: withService(found, { ...use, expectsTls: true }),
+        plan: withService(plan, { ...use, expectsTls: true }),
         because: `it expects TLS from ${title}, so the file turns that off`,
       }
-    const isOfBuild = use.variables.some(({ name }) => found.buildConfig?.includes(name))
+    if (use.declaredAs) {
+      const isRefused = refusedLogin[use.name].test(log + pagesLog)
+      if (!isRefused || !use.asImage) continue
+      return {
+        plan: { ...withoutService(plan, use), imageServices: [...(plan.imageServices ?? []), use.asImage] },
+        because: `it cannot sign in as Immunity's user, so ${title} runs as its image says`,
+      }
+    }
+    const isOfBuild = use.variables.some(({ name }) => plan.buildConfig?.includes(name))
     const externalBecause = [
       isOfBuild && outcome.kind === "build-failed" && log.includes(buildHost) && "the build connects to it",
       insistsOnTls && "the application insists on TLS",
@@ -98,7 +91,7 @@ export function withUsableService(
     ].find(Boolean)
     if (externalBecause)
       return {
-        found: withService(found, { ...use, externalBecause }),
+        plan: withService(plan, { ...use, externalBecause }),
         because: `${title} cannot be a declared service, because ${externalBecause}`,
       }
   }
@@ -107,33 +100,34 @@ export function withUsableService(
 
 /** Removes the server of an application that offers a choice, and uses SQLite by default. */
 export function withoutUnusedServer(
-  found: Guess,
-  { connections, writes }: RunReport,
+  plan: Plan,
+  { connections, writes, hasSqlite }: RunReport,
 ): Correction | undefined {
-  const main = mainService(found)
-  return main && !isUsed(main, connections) && writes.some(({ isDatabase }) => isDatabase)
+  const main = mainService(plan)
+  const usesFile = hasSqlite || writes.some(({ isDatabase }) => isDatabase)
+  return main && !main.declaredAs && !isUsed(main, connections) && usesFile
     ? {
-        found: withoutService(found, main),
+        plan: withoutService(plan, main),
         because: `it uses SQLite instead of ${services[main.name].title}`,
       }
     : undefined
 }
 
 /** Removes the variables that did not decide where the application connected. */
-export function withObservedServices(found: Guess, { connections }: RunReport): Guess {
+export function withObservedServices(plan: Plan, { connections }: RunReport): Plan {
   // Only a dependency suggested these variables.
-  const known = found.services?.filter(
+  const known = plan.services?.filter(
     (use) => use.variables !== postgresqlVariables || isUsed(use, connections),
   )
   const observed = known?.map((use): ServiceUse => {
     const own = connections.filter(({ service }) => service === use.name)
-    if (own.every(({ isAtStandIn }) => isAtStandIn)) return use
+    if (use.declaredAs || own.every(({ isAtStandIn }) => isAtStandIn)) return use
     const isPartlyFixed = own.some(({ isAtStandIn }) => isAtStandIn)
     const variables = use.variables.filter(
       (one) =>
         isPartlyFixed || !(["url", "host", "port"].includes(one.part) || postgresqlVariables.includes(one)),
     )
-    return { ...use, variables, fixedIn: "code" }
+    return { ...use, variables, isFixed: true }
   })
-  return { ...found, services: observed }
+  return { ...plan, services: observed }
 }

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import type { Connection } from "../../../preflight/throwaway/routes.ts"
-import { found, projectOf } from "../detect.fixture.ts"
+import { planFor, projectOf } from "../detect.fixture.ts"
 import { catalogOf } from "../variables/catalog.ts"
 import { correctionOf } from "./corrections.ts"
 
@@ -9,27 +9,22 @@ const node = {
   "package.json": {
     scripts: { start: "node server.js" },
     dependencies: { express: "5" },
-    engines: { node: ">=22" },
   },
   "package-lock.json": "{}",
   "server.js": "listen(process.env.PORT)",
 }
 
 function corrected(
-  files: Parameters<typeof found>[0],
+  files: Parameters<typeof planFor>[0],
   kind: "build-failed" | "exited",
   log: string,
   connections: readonly Connection[] = [],
 ) {
-  const [project, guess] = [projectOf(files), found(files)]
+  const [project, guess] = [projectOf(files), planFor(files)]
   const known = {
     app: "shop",
     project,
     catalog: catalogOf(project),
-    source: "",
-    buildLog: "",
-    ownNode: "24",
-    builtNode: "25.8.2",
   }
   const run = {
     outcome: { kind, because: "" },
@@ -38,30 +33,30 @@ function corrected(
     connections,
     cause: diagnose(log)?.cause,
   }
-  const flags = { isIsolated: true, isStartGiven: false, hasServed: false }
+  const flags = { isIsolated: true, isConfined: false, hasServed: false }
   return (
     guess &&
-    correctionOf({ ...known, ...run, ...flags, found: guess, files: { committed: project.files, built: [] } })
-      ?.found
+    correctionOf({
+      mayUse: () => true,
+      ...known,
+      ...run,
+      ...flags,
+      plan: guess,
+      files: { committed: project.files, built: [] },
+    })?.plan
   )
 }
 
 it.each([
   [
     "npm error `npm ci` can only install packages when your lock file is in sync",
-    { build: expect.stringContaining("npm install") },
+    { build: [{ install: { isLocked: false } }] },
   ],
   ["npm error ERESOLVE could not resolve", { buildEnv: { NPM_CONFIG_LEGACY_PEER_DEPS: "true" } }],
   ["code: 'ERR_OSSL_EVP_UNSUPPORTED'", { buildEnv: { NODE_OPTIONS: "--openssl-legacy-provider" } }],
   ["Error: API_KEY is not set", { variables: ["API_KEY"], buildConfig: ["API_KEY"] }],
 ])("corrects a build that fails with %j", (log, expected) => {
   expect(corrected(node, "build-failed", log)).toMatchObject(expected)
-})
-
-it("tries the oldest Node that an open range admits", () => {
-  expect(corrected(node, "exited", "TypeError: Cannot read properties of undefined")?.buildEnv).toEqual({
-    NODE_VERSION: "22",
-  })
 })
 
 it("adds the folder of a Python module that the project contains", () => {

@@ -30,12 +30,11 @@ it.skipIf(!canIsolate)("asks for no copy of a data folder without a SQLite file"
 })
 
 describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with PostgreSQL", () => {
-  it("is migrated, and needs only the URL although it also accepts its parts", async () => {
-    const address =
-      "process.env.DATABASE_URL ?? `host=$" + '{process.env.DB_HOST ?? "localhost"} user=postgres`'
+  it("is migrated in a declared service", async () => {
+    const address = "process.env.DATABASE_URL"
     const { stdout, file } = await init({ ...shop(address, { migrate: "node up.js" }), ...migrated })
     expect(stdout).toMatch(/This file works: it used a disposable PostgreSQL.*To use an existing database/s)
-    expect(stdout).not.toMatch(/DB_HOST|\.env/)
+    expect(stdout).not.toMatch(/\.env/)
     expect(file).toMatchObject({
       services: { db: expect.stringMatching(/^postgresql:\d+$/) },
       release: { run: "npm run migrate", copy: true },
@@ -68,14 +67,12 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     expect(file.services).toBeUndefined()
   })
 
-  it("has no sandbox if its code fixes the address, and gets its database and its schema", async () => {
+  it("has no sandbox if its code fixes the address, and gets its database", async () => {
     const { stdout, file } = await init({
-      ...shop('"postgres://owner@127.0.0.1/shop"'),
-      "schema.sql": "CREATE TABLE orders ();",
+      ...shop('"postgres://owner@127.0.0.1/shop"', { migrate: "node up.js" }),
+      ...migrated,
     })
-    expect(stdout).toMatch(
-      /This file works.*at localhost:5432.*the database shop and the user owner\. Load schema\.sql/s,
-    )
+    expect(stdout).toMatch(/This file works.*at localhost:5432.*the database shop and the user owner/s)
     expect(stdout).not.toContain("PGHOST")
     expect(file.regions).toMatchObject([{ name: "production" }])
   })

@@ -1,5 +1,8 @@
-/** `server`: a program that is not meant for production. `debug`: a mode that shows internals to visitors. */
-export type DevelopmentSign = { readonly kind: "server" | "debug"; readonly evidence: string }
+/**
+ * `server`: a program that serves sources to developers. `debug`: a mode that shows internals to visitors. `basic`: a
+ * framework's own server, which works but is not meant for production.
+ */
+export type DevelopmentSign = { readonly kind: "server" | "debug" | "basic"; readonly evidence: string }
 
 /** The scripts with which development servers reload a page. */
 const reloadScript =
@@ -16,6 +19,6 @@ export function developmentSignIn(
   const script = reloadScript.exec(body)?.[1]
   if (script !== undefined) return { kind: "server", evidence: `its page loads ${script}` }
   const server = [headers.server, headers["x-powered-by"]].map(String).find((name) => serverHeader.test(name))
-  if (server !== undefined) return { kind: "server", evidence: `it responds as ${server}` }
-  return debugPage.test(body) ? { kind: "debug", evidence: "it shows visitors a debug page" } : undefined
+  if (debugPage.test(body)) return { kind: "debug", evidence: "it shows visitors a debug page" }
+  return server === undefined ? undefined : { kind: "basic", evidence: `it responds as ${server}` }
 }

@@ -1,40 +1,43 @@
 import { type Cause, diagnose } from "../../../agent/diagnosis/diagnose.ts"
-import { type Guess, isImage } from "../guess.ts"
+import { withoutBuiltFolders } from "../folders.ts"
+import { isImage, type Plan } from "../plan.ts"
 import { afterFailure } from "./after-failure.ts"
 import { conclude } from "./conclusion.ts"
 import {
   isUsed,
+  mainService,
   sqlService,
   withCalledService,
   withObservedServices,
   withoutUnusedServer,
   withUsableService,
 } from "./connections.ts"
-import { otherPlacements, placeWrites } from "./place-writes.ts"
+import { withOtherRelease } from "./corrections.ts"
+import { placeWrites } from "./place-writes.ts"
 import { failureOf, problemOf } from "./problems.ts"
 import { unfitForProduction } from "./production-mode.ts"
 import { isBroken, type RunReport, type Site } from "./run-report.ts"
-import { withTables } from "./tables.ts"
-import { type Context, retry, type Step, type TrialState } from "./trial-state.ts"
+import { type Context, retry, type Step, stopped } from "./trial-state.ts"
 
 /** Decides from one run whether the file works, how to correct it, or what the user must do. */
-export function nextStep(trial: TrialState, observation: RunReport, context: Context): Step {
+export function nextStep(plan: Plan, observation: RunReport, context: Context): Step {
   const { outcome, writes } = observation
-  const { found } = trial
   const called =
-    withCalledService(found, observation, context) ??
-    withoutUnusedServer(found, observation) ??
-    withUsableService(found, observation)
-  if (called) return retry({ ...trial, found: called.found }, called.because)
+    withCalledService(plan, observation, context) ??
+    withoutUnusedServer(plan, observation) ??
+    withUsableService(plan, observation)
+  if (called) return retry(called)
   const ofReleaseCommand = writes.filter(({ by }) => by === "release-command")
-  const migrated = placeWrites(found, ofReleaseCommand, context.files)
-  if (`${[migrated.data ?? [], migrated.afterBuild]}` !== `${[found.data ?? [], found.afterBuild]}`)
-    return retry({ ...trial, found: migrated }, "the release command writes files that must persist")
-  const problem = problemOf(outcome, isImage(found))
-  if (problem !== undefined) return afterFailure(trial, observation, problem, context)
+  const migrated = placeWrites(plan, ofReleaseCommand, context.files)
+  const keptBy = ({ data = [], dataFiles = [], afterBuild = [] }: Plan): string =>
+    JSON.stringify([data, dataFiles, afterBuild])
+  if (keptBy(migrated) !== keptBy(plan))
+    return retry({ plan: migrated, because: "the release command writes files that must persist" })
+  const problem = problemOf(outcome, isImage(plan))
+  if (problem !== undefined) return afterFailure(plan, observation, problem, context)
   const site = outcome.kind === "running" ? outcome.site : undefined
   return (
-    unfitForProduction(trial, site, observation, context) ?? afterServing(trial, site, observation, context)
+    unfitForProduction(plan, site, observation, context) ?? afterServing(plan, site, observation, context)
   )
 }
 
@@ -47,42 +50,34 @@ const setupCauses: readonly (Cause["kind"] | undefined)[] = [
   "missing-package",
 ]
 
-function afterServing(
-  trial: TrialState,
-  site: Site | undefined,
-  observation: RunReport,
-  context: Context,
-): Step {
-  const { found } = trial
+function afterServing(plan: Plan, site: Site | undefined, observation: RunReport, context: Context): Step {
   const { writes, log, pagesLog = "", tableCount } = observation
   const broken = site?.otherPages.find(isBroken)
   if (broken && setupCauses.includes(diagnose(pagesLog)?.cause?.kind))
-    return afterFailure(trial, { ...observation, log: pagesLog }, failureOf(broken), context)
-  const filled =
-    tableCount === undefined || site?.isInstaller ? undefined : withTables(found, context.project, tableCount)
-  if (filled) return retry({ ...trial, found: filled.found }, filled.because)
+    return afterFailure(plan, { ...observation, log: pagesLog }, failureOf(broken), context)
+  // Without tables, Django and others still serve some pages.
+  const lacksTables =
+    tableCount === 0 || (isImage(plan) && plan.release === undefined && !hasDatabase(plan, observation))
+  const filled = lacksTables && !site?.isInstaller && withOtherRelease(plan)
+  if (filled) return retry(filled)
   const checked =
-    site?.health && !isImage(found)
-      ? { ...found, health: site.health.path, healthHost: site.health.host ?? found.healthHost }
-      : found
-  const placed = placeWrites(checked, writes, context.files)
-  const problem = missingPart(found, site, observation)
-  if (problem !== undefined)
-    return {
-      kind: "stopped",
-      found: withObservedServices(placed, observation),
-      problem,
-      log,
-      isPlausible: true,
-    }
-  if (trial.isConfined)
-    return conclude(trial, withObservedServices(placed, observation), site, observation, context)
-  const pending = otherPlacements(checked, writes, context.files)
-  return retry({ found: placed, isConfined: true, tried: [], pending }, "it runs")
+    site?.health && !isImage(plan)
+      ? { ...plan, health: site.health.path, healthHost: site.health.host ?? plan.healthHost }
+      : plan
+  const placed = placeWrites(withoutBuiltFolders(checked, context.files.built), writes, context.files)
+  const problem = missingPart(plan, site, observation)
+  if (problem !== undefined) return stopped(withObservedServices(placed, observation), problem, log)
+  return context.isConfined
+    ? conclude(withObservedServices(placed, observation), site, observation, context)
+    : { kind: "retry", plan: placed, because: "it runs", isConfined: true }
 }
 
+const hasDatabase = (plan: Plan, { hasSqlite, writes }: RunReport): boolean =>
+  Boolean(hasSqlite || mainService(plan) || plan.imageServices?.length) ||
+  writes.some(({ isDatabase }) => isDatabase)
+
 function missingPart(
-  found: Guess,
+  plan: Plan,
   site: Site | undefined,
   { tableCount, connections, writes }: RunReport,
 ): string | undefined {
@@ -95,10 +90,10 @@ function missingPart(
     site?.isInstaller &&
     connections.length === 0 &&
     !writes.some(({ isDatabase }) => isDatabase) &&
-    String(found.start).startsWith("php ")
+    String(plan.start).startsWith("php ")
   )
     return "its first page is an installer, which cannot write its settings into a read-only release. If they have a folder of their own, add it to run.data. Otherwise complete it on your own machine, and commit the settings file with variables in place of secrets and addresses"
-  const database = sqlService(found)
+  const database = sqlService(plan)
   return tableCount === 0 && database && isUsed(database, connections) && !site?.isInstaller
     ? "it runs, but nothing has created its tables. Set release in immunity.yaml to the command that does, such as the project's migrations"
     : undefined

@@ -2,6 +2,7 @@ import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { artifactFolder } from "../../../agent/artifacts.ts"
 import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
+import { healthyWhileRunning } from "../../../core/instances/instance-spec.ts"
 import type { RunPolicy } from "../../../core/model/policy.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import type { InstanceSockets } from "../../../ports/compute.ts"
@@ -9,7 +10,7 @@ import { familyOf } from "../../../preflight/throwaway/declared-services.ts"
 import { type Launch, Runner } from "../../../preflight/throwaway/runner/runner.ts"
 import type { Throwaway } from "../../../preflight/throwaway/throwaway.ts"
 import { ThrowawayUnavailable } from "../../../preflight/throwaway/unavailable.ts"
-import { runsScript } from "../listening.ts"
+import { union } from "../plan.ts"
 import { changedFiles, hasSqliteFile } from "./changed-files.ts"
 import type { Coexistence, Failure, RunReport, RunRequest, Site, Write } from "./run-report.ts"
 import { isBroken } from "./run-report.ts"
@@ -17,7 +18,6 @@ import { SiteClient } from "./site.ts"
 
 const region = "trial"
 const releaseTimeoutMs = 5 * 60_000
-const helpTimeoutMs = 8_000
 /** Background work, such as opening a queue, often follows the first response. */
 const settleMs = 1_500
 
@@ -67,16 +67,7 @@ async function observeRun(runner: Runner, request: RunRequest): Promise<Omit<Run
   if (failure) {
     const log = await runner.log("first")
     writes.push(...(await writesOf(runner, request, "first", "instance")))
-    await runner.stop("first")
-    return {
-      outcome: failure,
-      log,
-      writes,
-      help:
-        request.purpose !== "writes" || !needsHelp(run.start, failure)
-          ? undefined
-          : await helpOf(runner, request),
-    }
+    return { outcome: failure, log, writes }
   }
   const { address = "" } = await runner.describe("first")
   const client = new SiteClient(address)
@@ -131,13 +122,17 @@ async function startFailure(runner: Runner, launch: Launch): Promise<Failure | u
   return readiness.kind === "ready" || readiness.kind === "failing" ? undefined : readiness
 }
 
-/** Empty for a container, which has no folder here. */
 async function writesOf(
   runner: Runner,
-  { dir }: RunRequest,
+  { dir, run }: RunRequest,
   id: string,
   by: Write["by"],
 ): Promise<readonly Write[]> {
+  if (run.fromDockerfile) {
+    const { isRewritten, data = [] } = (await runner.layer(id)) ?? {}
+    const changes = [...data, ...(isRewritten ? [{ path: "/", isFile: false, isDatabase: false }] : [])]
+    return changes.map(({ isFile, ...change }) => ({ ...change, isFolder: !isFile, place: "layer", by }))
+  }
   const { startedAt } = await runner.describe(id)
   const below = async (place: Write["place"], folder: string): Promise<readonly Write[]> =>
     (await changedFiles(join(dir, "run", id, folder), startedAt)).map((file) => ({ ...file, place, by }))
@@ -166,29 +161,13 @@ async function healthOf(
 
 /** Top-level entries are named as well, so that none of their files is shared with another copy. */
 async function allWritable({ dir, digest, run }: RunRequest): Promise<RunPolicy> {
+  if (run.fromDockerfile) return { ...run, writable: union(run.writable, ["/"]) }
   const manifest = await artifactFolder(join(dir, "artifacts")).manifest(digest)
   const folders = manifest.flatMap(({ path }) => /^([^/]+)\//.exec(path)?.[1] ?? [])
   const files = manifest
     .filter(({ kind, path }) => kind === "file" && !path.includes("/"))
     .map(({ path }) => path)
   return { ...run, writable: [".", ...new Set(folders), ...files] }
-}
-
-/** A command that is given its port needs other options only if it listens on the wrong interface. */
-const needsHelp = (start: string, failure: Failure): boolean =>
-  !start.includes("$PORT") ||
-  (failure.kind === "not-listening" &&
-    !!failure.sockets?.listeners.some(({ port }) => port === failure.sockets?.port))
-
-async function helpOf(runner: Runner, request: RunRequest): Promise<string | undefined> {
-  const { run } = request
-  // A command of several programs may do anything before the last one prints its help.
-  if (/&&|\|/.test(run.start)) return undefined
-  const separator = runsScript.test(run.start) ? " --" : ""
-  await runner.task(launchOf(request, "help", { ...run, start: `${run.start}${separator} --help` }), {
-    timeout: helpTimeoutMs,
-  })
-  return runner.log("help")
 }
 
 /** A rollout starts an instance beside the previous one, and later on the data that it left. */
@@ -202,6 +181,7 @@ async function observeCoexistence(runner: Runner, request: RunRequest, run: RunP
   const { startedAt, differences } = await runner.describe("first")
   const dataFiles = (await changedFiles(dataFolderOf(request), startedAt)).filter(({ isFolder }) => !isFolder)
   const secondFailed = await failureOf("second")
+  const workerFailed = await workerFailure(runner, request, run)
   await runner.removeAll()
   const repeated =
     release === undefined
@@ -211,9 +191,29 @@ async function observeCoexistence(runner: Runner, request: RunRequest, run: RunP
         })
   return {
     secondFailed,
+    workerFailed,
     repeatFailed: repeated === undefined ? undefined : await runner.log("repeat"),
     restartFailed: dataFiles.length > 0 ? await failureOf("third") : undefined,
     dataFiles: dataFiles.map(({ path }) => path.replace(/^[^/]+/, (name) => name.replaceAll("__", "/"))),
     sharedFiles: differences.flatMap(({ path, what }) => (what === "written" ? [path] : [])),
   }
+}
+
+async function workerFailure(
+  runner: Runner,
+  request: RunRequest,
+  run: RunPolicy,
+): Promise<Coexistence["workerFailed"]> {
+  const failures = await Promise.all(
+    request.processes.map(async ({ name, start }, at) => {
+      const id = `worker-${at}`
+      const readiness = await runner.start(
+        launchOf(request, id, { ...run, start, health: healthyWhileRunning }),
+      )
+      return readiness.kind === "exited"
+        ? { name, because: readiness.because, log: await runner.log(id) }
+        : undefined
+    }),
+  )
+  return failures.find(Boolean)
 }

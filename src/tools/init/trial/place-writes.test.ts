@@ -1,9 +1,10 @@
 import { expect, it } from "vitest"
-import type { Guess } from "../guess.ts"
-import { otherPlacements, placeWrites } from "./place-writes.ts"
+import type { Plan } from "../plan.ts"
+import { buildText } from "../shell-text.ts"
+import { placeWrites } from "./place-writes.ts"
 import { databaseName, type Write } from "./run-report.ts"
 
-const found: Guess = { by: "", start: "./app", env: {}, build: undefined, health: "/", notes: [] }
+const plan: Plan = { by: "", start: "./app", env: {}, build: undefined, health: "/", notes: [] }
 const committed = [
   "app",
   "db/schema.sql",
@@ -37,25 +38,22 @@ it.each([
   [["cache/x", "cache/uploads/a.png"], ["cache"], []],
   [["dist/uploads/a.png"], ["dist/uploads"], []],
   [["~/.app/state.json"], ["home-data"], []],
-  [["~/.cache/x/y", "~/upload-123", "lib/__pycache__/a.pyc", "conf/app.ini"], [], []],
+  [["~/.cache/x/y", "~/upload-123", "lib/__pycache__/a.pyc"], [], []],
 ])("places %j in run.data %j and run.writable %j", (paths, data, writable) => {
-  const placed = placeWrites(found, paths.map(write), files)
+  const placed = placeWrites(plan, paths.map(write), files)
   expect([placed.data ?? [], placed.writable ?? []]).toEqual([data, writable])
 })
 
 it("links a database that lies among code, so that later commits' files are not hidden", () => {
-  expect(placeWrites(found, ["db/seed.sqlite", "db/seed.sqlite", "it's.db"].map(write), files)).toMatchObject(
-    {
-      data: ["sqlite-data"],
-      afterBuild: [
-        "mkdir -p sqlite-data && mv db/seed.sqlite sqlite-data/seed.sqlite && ln -sf ../sqlite-data/seed.sqlite db/seed.sqlite",
-        "ln -sf './sqlite-data/it'\\''s.db' './it'\\''s.db'",
-      ],
-    },
+  const placed = placeWrites(plan, ["db/seed.sqlite", "db/seed.sqlite", "it's.db"].map(write), files)
+  expect(placed.data).toEqual(["sqlite-data"])
+  expect(buildText(placed)).toBe(
+    "mkdir -p sqlite-data && mv db/seed.sqlite sqlite-data/seed.sqlite && ln -sf ../sqlite-data/seed.sqlite db/seed.sqlite" +
+      " && ln -sf './sqlite-data/it'\\''s.db' './it'\\''s.db'",
   )
 })
 
-it("gives an application that insists a private copy of its settings, but never of a database", () => {
-  expect(otherPlacements(found, [write("conf/app.ini")], files)).toMatchObject([{ writable: ["conf"] }])
-  expect(otherPlacements(found, [write("db/")], files)).toEqual([])
+it("gives an application a private copy of the settings that it rewrites, but not of a database beside them", () => {
+  expect(placeWrites(plan, [write("conf/app.ini")], files).writable).toEqual(["conf"])
+  expect(placeWrites(plan, [write("db/schema.sql")], files).writable).toEqual(["scratch"])
 })

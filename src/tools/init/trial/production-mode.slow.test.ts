@@ -5,20 +5,7 @@ import { init, server, start } from "./trial.fixture.ts"
 const serving = (handler: string): string =>
   `require("node:http").createServer((request, response) => { ${handler} }).listen(process.env.PORT, "127.0.0.1")`
 
-const build = `require("node:fs").mkdirSync("out/site", { recursive: true })`
-
-it("deploys the build's output instead of a development server", async () => {
-  const { stdout, stderr, file } = await init({
-    "package.json": { scripts: { start: "node docs/preview.js", build: "node docs/build.js" } },
-    "docs/build.js": `${build}, require("node:fs").writeFileSync("out/site/index.html", "published")`,
-    "docs/preview.js": serving(`response.end('drafts <script src="/.11ty/reload-client.js"></script>')`),
-  })
-  expect(stderr).toContain("it is a development server: its page loads /.11ty/reload-client.js")
-  expect(stdout).toContain("This file works")
-  expect([file.static, file.start]).toEqual(["out/site", undefined])
-})
-
-it("leaves a development server out of the file if nothing replaces it", async () => {
+it("leaves a development server out of the file", async () => {
   const { stdout, file } = await init({
     "server.js": serving(`response.end('<script src="/@vite/client"></script>')`),
   })
@@ -26,24 +13,15 @@ it("leaves a development server out of the file if nothing replaces it", async (
   expect(file.start).toContain("Set start in immunity.yaml")
 })
 
-it("finds the entry file in the build's output, and runs it in production mode without a guessed option", async () => {
-  const main = `if (process.env.NODE_ENV !== "production") process.exit(1)\n${server("")}`
+it("runs a start script that builds unchanged, and calls its output no data", async () => {
   const { stdout, file } = await init({
-    "package.json": { scripts: { build: "node build.js" } },
-    "build.js": `${build}, require("node:fs").writeFileSync("out/site/server.js", ${JSON.stringify(main)})`,
+    "package.json": {
+      scripts: { start: "mkdir -p frontend/out && touch frontend/out/app.js && node server.js" },
+    },
+    "server.js": server(""),
   })
   expect(stdout).toContain("This file works")
-  expect(file.start).toBe("node out/site/server.js")
-})
-
-it("refuses a start command that builds, and calls its output no data", async () => {
-  const { stdout, file } = await init({
-    "server.js": server(
-      `fs.mkdirSync("frontend/out", { recursive: true }), fs.writeFileSync("frontend/out/app.js", "")`,
-    ),
-  })
-  expect(stdout).toContain("does not work yet: its start command builds, and wrote frontend/out/app.js")
-  expect(file.run.data).toBeUndefined()
+  expect([file.start, file.run.writable, file.run.data]).toEqual(["npm start", ["frontend"], undefined])
 })
 
 it("checks the health of a path that is served, not of one that redirects to an error page or acts", async () => {
@@ -81,7 +59,7 @@ it("lists only those credentials without which the application does not start", 
 const { id } = client${"\n".repeat(5)}
 if (!id) throw new Error("OAuth2Strategy requires a clientID option")`),
   })
-  expect(stdout).toMatch(/This file works.*\n {2}GITHUB_CLIENT_ID=.*\nIt also reads STRIPE_KEY/s)
+  expect(stdout).toMatch(/This file works once.*\nIt also reads STRIPE_KEY.*\n {2}GITHUB_CLIENT_ID=/s)
   expect(stdout).not.toContain("STRIPE_KEY=")
 })
 
@@ -122,13 +100,13 @@ it("builds the front end beside a server's folder, which the server publishes", 
   expect([stdout, file.build.root]).toEqual([expect.stringContaining("This file works"), ".."])
 })
 
-it("creates a linked file for an application that lists its folder", async () => {
-  const list = 'for (const name of fs.readdirSync("assets")) fs.statSync("assets/" + name)'
-  const { stdout } = await init({
-    "assets/a.png": "",
-    "server.js": server(`${list}; fs.writeFileSync("assets/list.json", "[]")`),
+it("keeps an ignored data folder, unless the build fills it", async () => {
+  const { file } = await init({
+    ".gitignore": "/data\n/media\n",
+    "package.json": { scripts: { start: "node server.js", build: "mkdir media && touch media/logo.svg" } },
+    "server.js": server(""),
   })
-  expect(stdout).toContain("This file works")
+  expect(file.run.data).toEqual(["data"])
 })
 
 it("names the error in a package.json that is not valid", async () => {

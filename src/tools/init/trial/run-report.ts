@@ -1,5 +1,5 @@
 import type { Digest } from "../../../core/model/ids.ts"
-import type { RunPolicy } from "../../../core/model/policy.ts"
+import type { ProcessPolicy, RunPolicy } from "../../../core/model/policy.ts"
 import type { InstanceSockets } from "../../../ports/compute.ts"
 import type { Connection } from "../../../preflight/throwaway/routes.ts"
 import type { ServiceName } from "../../../services/engines.ts"
@@ -13,6 +13,7 @@ export type RunRequest = {
   readonly digest: Digest
   readonly run: RunPolicy
   readonly release: string | undefined
+  readonly processes: readonly ProcessPolicy[]
   /** Stand-ins for the application's configuration. */
   readonly variables: Readonly<Record<string, string>>
   /**
@@ -27,9 +28,9 @@ export type RunRequest = {
   readonly routes: readonly string[]
 }
 
-/** A change below the release or the home folder. A folder is listed only if nothing in it remains changed. */
+/** A change below the release or the home folder, or in a container's private layer. A folder is listed only if nothing in it remains changed. */
 export type Write = {
-  readonly place: "release" | "home"
+  readonly place: "release" | "home" | "layer"
   readonly by: "release-command" | "instance"
   readonly path: string
   readonly isFolder: boolean
@@ -83,8 +84,6 @@ export type RunReport = {
   readonly hasSqlite?: boolean | undefined
   /** The output while the other pages were loaded, if one of them failed. */
   readonly pagesLog?: string | undefined
-  /** The output of the start command with `--help`, if it did not serve. */
-  readonly help?: string | undefined
   /** The rest is observed only in a confined run that serves. */
   readonly coexistence?: Coexistence | undefined
 }
@@ -96,6 +95,8 @@ export type Coexistence = {
   readonly restartFailed: string | undefined
   /** The log of the release command, if it failed when it ran again on the same data. */
   readonly repeatFailed: string | undefined
+  /** The first process type that did not keep running. */
+  readonly workerFailed?: Readonly<Record<"name" | "because" | "log", string>> | undefined
   /** Files that were written in the data folders. */
   readonly dataFiles: readonly string[]
   /** Files in places that all instances share, such as /tmp, which count as drift. */

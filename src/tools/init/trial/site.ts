@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises"
 import { Parser } from "htmlparser2"
 import { get, type Response } from "../../../preflight/throwaway/runner/get.ts"
-import { union } from "../guess.ts"
+import { union } from "../plan.ts"
 import { isHarmless, isHealthRoute } from "../routes.ts"
 import { type DevelopmentSign, developmentSignIn } from "./development-mode.ts"
 import type { Page, Site } from "./run-report.ts"
@@ -60,7 +60,8 @@ export class SiteClient {
   }
 
   #developmentSign(...visits: readonly Visit[]): DevelopmentSign | undefined {
-    return visits.map(({ headers, body }) => developmentSignIn(headers, body)).find(Boolean)
+    const signs = visits.flatMap(({ headers, body }) => developmentSignIn(headers, body) ?? [])
+    return signs.find(({ kind }) => kind !== "basic") ?? signs[0]
   }
 
   /**

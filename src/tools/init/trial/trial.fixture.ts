@@ -79,3 +79,17 @@ export async function init(files: Files, options?: Options) {
   expect(leftovers()).toEqual([])
   return { stdout, stderr, folder, file: parse(readFileSync(join(folder, "immunity.yaml"), "utf8")) }
 }
+
+/** Runs `immunity init --check` in the folder of an earlier `init`. */
+export const check = (folder: string, engine = "/missing") =>
+  promisify(execFile)(
+    process.execPath,
+    [
+      resolve("dist/src/main.js"),
+      "init",
+      "--check",
+      "--no-explore",
+      ...(canIsolate ? [] : ["--trial-network"]),
+    ],
+    { cwd: folder, env: { ...process.env, DOCKER_HOST: `unix://${engine}` } },
+  )

@@ -1,29 +1,31 @@
-import { readdirSync } from "node:fs"
+import { execFileSync } from "node:child_process"
+import { readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
 import { expect, it } from "vitest"
 import { processesOf } from "../../demo/leftovers.ts"
-import { init, server, start } from "./trial.fixture.ts"
+import { check, init, server, start } from "./trial.fixture.ts"
 
-it("finds the port option, the health path, the folders and a variable of a program without a start script", async () => {
+it("finds the health path, the folders and a variable of a program without a start script", async () => {
   const { stdout, stderr, file, folder } = await init({
     "main.js": server(
-      `const flag = "--" + "http-addr", at = process.argv.indexOf(flag)
-if (process.argv.includes("--help")) console.log("Options:\\n  " + flag + " ADDRESS  where to listen"), process.exit()
-fs.mkdirSync(process.env.HOME + "/.server")
+      `fs.mkdirSync(process.env.HOME + "/.server")
 process.chdir(process.env.HOME + "/.server"), require("node:net").createServer().listen("control").unref(), process.chdir(__dirname)
 if (!process.env.SIGNING_KEY) throw new Error("SIGNING_KEY is not set")
 for (const name of ["attachments", "cache"]) fs.mkdirSync(name, { recursive: true }), fs.writeFileSync(name + "/" + process.pid, "")`,
-      'at < 0 ? 0 : process.argv[at + 1].split(":")[1]',
     ),
   })
   expect(stderr).toMatch(/^Trial run: this builds and starts the project's code.*--no-trial\n/s)
-  expect(stdout).toMatch(/This file works once you have provided.*\n {2}SIGNING_KEY= +# random/s)
+  expect(stdout).toMatch(/This file works: .*Saving something was not tried.*\n {2}SIGNING_KEY +# generated/s)
   expect(stdout).not.toContain("all interfaces")
   expect(file).toMatchObject({
-    start: expect.stringMatching(/^node main.js --http-addr .*:\$PORT$/),
+    start: "node main.js",
     run: { health: { path: "/api/health" }, data: ["attachments"], writable: ["cache"] },
     regions: [{ sticky: "sessions" }, { size: 2, sticky: "sessions" }],
   })
-  expect(readdirSync(folder).sort()).toEqual([".git", ".immunity.schema.json", "immunity.yaml", "main.js"])
+  const added = execFileSync("git", ["ls-files", "--others", "--exclude-standard"], { cwd: folder })
+  expect(String(added)).toBe(".immunity.schema.json\nimmunity.yaml\nmain.js\n")
+  expect(readFileSync(join(folder, "production.env"), "utf8")).toMatch(/^SIGNING_KEY=[\da-f]{64} /)
+  expect(readFileSync(join(folder, "immunity.yaml"), "utf8")).toMatch(/- "attachments" +# from the trial run/)
 })
 
 it("runs one instance at a time of an application that locks its data", async () => {
@@ -40,10 +42,36 @@ it("warns of an application that listens on all interfaces", async () => {
   expect(stdout).toContain("it listens on all interfaces")
 })
 
-it("writes no command that it has seen fail, and still exits with 0", async () => {
-  const { stdout, file } = await init({ "app.js": 'throw new Error("a library")', "index.php5": "" })
-  expect(stdout).toMatch(/\| Error: a library.*no start command was found/s)
-  expect(file.start).toContain("Set start in immunity.yaml")
+it("shows the log of a guess that fails, exits with 0, and lets --check name each next thing", async () => {
+  const { stdout, folder } = await init({
+    "app.js": 'throw new Error("a library")',
+    "web.js": server('fs.mkdirSync("uploads", { recursive: true }), fs.writeFileSync("uploads/a", "")'),
+  })
+  expect(stdout).toMatch(/\| Error: a library.*immunity init --check.*"node app.js" is a guess/s)
+  const edit = (from: string, to: string): string => {
+    const text = readFileSync(join(folder, "immunity.yaml"), "utf8").replace(from, to)
+    writeFileSync(join(folder, "immunity.yaml"), text)
+    return text
+  }
+
+  edit("node app.js", "node web.js")
+  await expect(check(folder)).rejects.toMatchObject({
+    code: 7,
+    stdout: expect.stringMatching(/does not work yet: .*run: \{ data: \[uploads\] \}/),
+  })
+
+  const text = edit("run:\n", "run:\n  data: uploads\n")
+  expect((await check(folder)).stdout).toMatch(/^This file works: /)
+  expect(readFileSync(join(folder, "immunity.yaml"), "utf8")).toBe(text)
+})
+
+it("does not call a file working whose worker exits", async () => {
+  const { stdout } = await init({
+    Procfile: "web: node server.js\nworker: node worker.js",
+    "server.js": server(""),
+    "worker.js": 'throw new Error("no queue")',
+  })
+  expect(stdout).toContain("does not work yet: its process type worker exited with code 1: Error: no queue")
 })
 
 it("runs no code with --no-trial", async () => {

@@ -1,6 +1,6 @@
 import { parseEnv } from "node:util"
-import { isMap, isScalar, parseDocument, visit } from "yaml"
 import { isReservedVariable } from "../../../core/releases/job-variables.ts"
+import type { Plan } from "../plan.ts"
 import type { Project } from "../project.ts"
 import { isSource, isTest } from "../source.ts"
 import { type Read, readsIn } from "./reads.ts"
@@ -10,6 +10,8 @@ export type Variable = {
   readonly name: string
   /** From an example file or a Compose file, or else the default in the code. */
   readonly example: string | undefined
+  /** Many of the project's variables begin with the same word as this one, so that names the application. */
+  readonly hasOwnPrefix?: boolean
   /** The file that documents it. */
   readonly documentedIn: string | undefined
   /** A committed `.env` gives it a value in every deployment. */
@@ -23,7 +25,6 @@ export type Catalog = readonly Variable[]
 
 export const envFile =
   /(^|\/)(\.env([._-][\w.-]+|rc)?|[\w.-]+\.env|\.?env[._-](example|sample|template|dist))$/i
-export const composeFile = /(^|\/)(docker-)?compose[\w.-]*\.ya?ml$/
 const settingsFile =
   /\.prisma$|(^|\/)application[\w-]*\.(ya?ml|properties)$|(^|\/)config\/[\w/.-]+\.(ya?ml|json)$|(^|\/)ormconfig\.json$/
 const forDevelopment =
@@ -32,16 +33,19 @@ const forDevelopment =
 const notConfiguration =
   /^(NODE_(ENV|OPTIONS|PATH|APP_INSTANCE)|CI|TZ|PWD|DEV|PROD|MODE|SSR|DYNO|HOSTNAME|ANALYZE|NEXT_(RUNTIME|PHASE)|FLASK_(APP|RUN_\w+)|DJANGO_SETTINGS_MODULE|SKIP_ENV_VALIDATION)$|^(VERCEL|NETLIFY|RENDER|RAILWAY|FLY|HEROKU|COMPOSE|PYTHON|NPM|npm|BUNDLE)(_|$)/
 
-/** The variables that a project reads or documents. */
-export function catalogOf(project: Project): Catalog {
+/** The variables that a project reads or documents, and those that its Compose file gives values to. */
+export function catalogOf(project: Project, { by = "", examples: given = {} }: Partial<Plan> = {}): Catalog {
   const files = project.files.filter((file) => !isTest(file) && !/(^|\/)(\.|site-)packages\//.test(file))
   const texts = files
     .filter((file) => (isSource(file) || settingsFile.test(file)) && !forDevelopment.test(file))
     .map((file) => project.read(file) ?? "")
   const reads = Map.groupBy(texts.flatMap(readsIn), ({ name }) => name)
   const mentioned = new Set(texts.flatMap((text) => text.match(/\b[A-Z][A-Z\d_]{1,80}\b/g) ?? []))
-  const examples = Map.groupBy(examplesIn(project, files), ({ name }) => name)
-  return [...new Set([...examples.keys(), ...reads.keys()])]
+  const declared = Object.entries(given).map(([name, value]) => ({ name, value, file: by }))
+  const examples = Map.groupBy([...declared, ...examplesIn(project, files)], ({ name }) => name)
+  const names = [...new Set([...examples.keys(), ...reads.keys()])]
+  const byPrefix = Map.groupBy(names, (name) => name.split("_")[0])
+  return names
     .filter((name) => /^[A-Za-z]\w*$/.test(name) && !isReservedVariable(name) && !notConfiguration.test(name))
     .map((name) => {
       const [own, documented] = [reads.get(name) ?? [], examples.get(name) ?? []]
@@ -50,11 +54,12 @@ export function catalogOf(project: Project): Catalog {
       return {
         name,
         example: values.find(Boolean),
+        hasOwnPrefix: (byPrefix.get(name.split("_")[0])?.length ?? 0) > Math.max(4, names.length / 3),
         documentedIn: documented[0]?.file,
         isCommitted: documented.some(
           ({ file, value }) => /(^|\/)\.env(\.production)?$/.test(file) && value !== "",
         ),
-        use: own.length > 0 ? useByReads : mentioned.has(name) ? "unknown" : "none",
+        use: own.length > 0 ? useByReads : mentioned.has(name) || name in given ? "unknown" : "none",
         reads: own,
       }
     })
@@ -89,30 +94,9 @@ function examplesIn(project: Project, files: readonly string[]): readonly Exampl
       )
   return [
     ...of(envFile, (text) => Object.entries(parseEnv(text)) as [string, string][]),
-    ...of(composeFile, composeVariables),
     ...of(
       /^(\w+\/)?README\.md$/i,
       (text) => Object.entries(parseEnv((text.match(assignment) ?? []).join("\n"))) as [string, string][],
     ),
   ]
-}
-
-/** The `environment` of the services in a Compose file that are built from the project. */
-function composeVariables(text: string): readonly (readonly [string, string])[] {
-  const variables: (readonly [string, string])[] = []
-  visit(parseDocument(text, { schema: "failsafe" }), {
-    Map(_, service) {
-      const environment = service.has("build") ? service.get("environment") : undefined
-      if (isMap(environment))
-        for (const { key, value } of environment.items)
-          variables.push([String(key), isScalar(value) ? String(value.value ?? "") : ""])
-      else
-        for (const item of (environment as { readonly items?: readonly unknown[] } | undefined)?.items ??
-          []) {
-          const [name = "", ...value] = String(item).split("=")
-          variables.push([name, value.join("=")])
-        }
-    },
-  })
-  return variables
 }

@@ -1,5 +1,7 @@
+import { placeholder } from "../../../core/model/services.ts"
+import { shellQuoted } from "../../../core/model/shell.ts"
 import { services } from "../../../services/engines.ts"
-import { type ConnectionVariable, type Guess, type ServiceUse, variablesToSet } from "../guess.ts"
+import { type ConnectionVariable, type Plan, type ServiceUse, union, variablesToSet } from "../plan.ts"
 import type { Catalog, Variable } from "./catalog.ts"
 import { variableNamed } from "./catalog.ts"
 import { cutUrl } from "./connections.ts"
@@ -10,26 +12,53 @@ import {
   whyExternal,
   withoutDeclaredVariables,
 } from "./declarations.ts"
-import { furtherVariables, kindOf, localHosts, ownAddress } from "./settings.ts"
+import { furtherVariables, kindOf, localHosts, ownAddress, randomSecret } from "./settings.ts"
 
 const maxFurther = 12
 
-/** The servers and variables to provide for production, the latter in the format of a `.env` file. */
-export function checklist(found: Guess, catalog: Catalog, isTried: boolean): readonly string[] {
-  const [uses, { variables = [] }] = [externalUses(found), withoutDeclaredVariables(found)]
-  const lines = [
-    ...uses.flatMap((use) => use.variables.map((variable) => connectionLine(use, variable))),
-    ...variables.map((name) => settingLine(variableNamed(catalog, name))),
+/** `isOpen`: the user must supply its value. `isSecret`: it has a generated one, which is not shown. */
+export type Line = {
+  readonly name: string
+  readonly text: string
+  readonly isOpen?: boolean
+  readonly isSecret?: boolean
+}
+
+/** The lines of production.env. Those that only the user can fill in are comments. */
+export function configurationLines(plan: Plan, catalog: Catalog, port: number): readonly Line[] {
+  const { variables = [] } = withoutDeclaredVariables(plan)
+  return [
+    ...externalUses(plan).flatMap((use) =>
+      use.variables.map((variable) => ({
+        name: variable.name,
+        text: connectionLine(use, variable),
+        isOpen: true,
+      })),
+    ),
+    ...variables.map((name) => settingLine(variableNamed(catalog, name), plan, port)),
   ]
-  const further = furtherVariables(catalog, [...variablesToSet(found), ...Object.keys(found.env)]).filter(
-    (name) => variableNamed(catalog, name).use === "required",
+}
+
+/** The servers that the application gets or needs, and the variables that it may need besides. */
+export function checklist(plan: Plan, catalog: Catalog, isTried: boolean): readonly string[] {
+  const { env, imageServices = [] } = plan
+  const known = [
+    variablesToSet(plan),
+    Object.keys(env),
+    ...imageServices.map(({ variables }) => Object.keys(variables)),
+  ].flat()
+  const further = union(
+    furtherVariables(catalog, known).filter((name) => variableNamed(catalog, name).use === "required"),
+    Object.keys(plan.examples ?? {}).filter((name) => !known.includes(name)),
   )
   const more = further.length > maxFurther ? ` and ${further.length - maxFurther} more` : ""
   return [
-    ...declarationLines(declarationsOf(found)),
-    ...uses.map((use) => serviceLine(use, whyExternal(use, found))),
-    ...(lines.length > 0 ? ["Write these variables to production.env, and keep that file out of git:"] : []),
-    ...lines.map((line) => `  ${line}`),
+    ...declarationLines(declarationsOf(plan)),
+    ...imageServices.map(
+      ({ name, image, env: own, args }) =>
+        `Each region gets its own ${name}, from the image ${image}.${[...Object.values(own), ...args].some((text) => text.includes(placeholder("password"))) ? "" : " It has no password, so other programs on the server can use it."}`,
+    ),
+    ...externalUses(plan).map((use) => serviceLine(use, whyExternal(use, plan))),
     ...(further.length > 0
       ? [
           `It also reads ${further.slice(0, maxFurther).join(", ")}${more}${isTried ? ", which the trial left unset" : ""}; add those of the features that you use.`,
@@ -49,17 +78,16 @@ function declarationLines(declared: readonly Declaration[]): readonly string[] {
 }
 
 function serviceLine(
-  { name, databases = [], users = [], schemaFile, fixedIn }: ServiceUse,
+  { name, databases = [], users = [], isFixed }: ServiceUse,
   because: string | undefined,
 ): string {
   const { title, port } = services[name]
   const names = [...databases.map((one) => `the database ${one}`), ...users.map((one) => `the user ${one}`)]
   return [
-    fixedIn === "code"
+    isFixed
       ? `Provide ${title} on the server itself, at localhost:${port}, with the login in the project's files, because the trial found no variable that changes that address`
       : `Provide ${title}; the file declares no service for it, because ${because}`,
     names.length > 0 ? `It needs ${names.join(" and ")}` : [],
-    schemaFile === undefined ? [] : `Load ${schemaFile} into it once`,
     "",
   ]
     .flat()
@@ -79,20 +107,45 @@ function connectionLine(
   return `${name}=${part === "port" ? port : ""}   # ${title}: ${part}`
 }
 
-function settingLine(variable: Variable): string {
-  const { name, example = "", documentedIn } = variable
-  const quoted = (value: string): string => (/[\s#"]/.test(value) ? `'${value}'` : value)
-  switch (kindOf(variable)) {
-    case "secret":
-      return `${name}=   # random, such as from: ${name === "APP_KEY" ? "echo base64:$(openssl rand -base64 32)" : "openssl rand -hex 32"}`
-    case "hosts":
-      return `${name}=${quoted(localHosts(variable, ["YOUR_HOST"]))}   # health checks need the last two`
-    case "address":
-      if (example.startsWith("[")) return `${name}='["https://YOUR_HOST"]'`
-      return `${name}=   # ${ownAddress.test(name) ? "the public address" : "your own address"}${/^\w+:\/\/[^$]*$/.test(example) ? `, in place of ${example}` : ", as a URL"}`
-    case "example":
-      return `${name}=${quoted(example)}   # as in ${documentedIn ?? "the code"}`
-    default:
-      return `${name}=   # your own value${documentedIn ? `; see ${documentedIn}` : ""}`
-  }
+function settingLine(variable: Variable, plan: Plan, port: number): Line {
+  const { name, documentedIn } = variable
+  const [kind, value] = [kindOf(variable), productionValue(variable, plan, port)]
+  if (value === undefined)
+    return {
+      name,
+      text: `${name}=   # your own value${documentedIn ? `; see ${documentedIn}` : ""}`,
+      isOpen: true,
+    }
+  const comment =
+    kind === "secret"
+      ? "generated"
+      : kind === "hosts"
+        ? "add your host name; health checks need these two"
+        : value.includes(`localhost:${port}`)
+          ? "replace it when the application has a host name"
+          : `as in ${documentedIn ?? "the code"}`
+  const quoted = /[\s#"]/.test(value) ? shellQuoted(value) : value
+  return { name, text: `${name}=${quoted}   # ${comment}`, isSecret: kind === "secret" }
+}
+
+/** A value with which production works at its port; undefined if only the user has one. */
+export function productionValue(
+  variable: Variable,
+  { examples = {} }: Plan,
+  port: number,
+): string | undefined {
+  const { name, example = "" } = variable
+  const kind = kindOf(variable)
+  if (kind === "secret") return randomSecret(variable)
+  if (kind === "hosts") return localHosts(variable)
+  if (kind === "credential") return undefined
+  const isOwn =
+    name in examples
+      ? examples[name] !== "" || kind === "address"
+      : kind === "address" && ownAddress.test(name)
+  if (!isOwn) return kind === "example" && !(name in examples) ? example : undefined
+  const local = /(?:[\w.-]*localhost|127\.0\.0\.1|0\.0\.0\.0)(:\d+)?/
+  const own = `localhost:${port}`
+  if (local.test(example) && !example.includes("${")) return example.replace(local, own)
+  return example.startsWith("[") ? `["http://${own}"]` : `http://${own}`
 }

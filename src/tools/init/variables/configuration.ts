@@ -1,45 +1,61 @@
 import { services } from "../../../services/engines.ts"
-import type { ServiceUse } from "../guess.ts"
-import { type Guess, isStatic, union, variablesToSet } from "../guess.ts"
+import type { ServiceUse } from "../plan.ts"
+import { imageOf, isStatic, type Plan, union, variablesToSet } from "../plan.ts"
 import type { Project } from "../project.ts"
 import { sourceOf } from "../source.ts"
+import { attributed } from "../sources.ts"
+import { publicVariable } from "../static-project.ts"
 import { type Catalog, catalogOf, variableNamed } from "./catalog.ts"
 import { namesFile, servicesOf } from "./connections.ts"
-import { expectedVariables, isDevelopmentFlag, isModeVariable, isOnByDefault, offValues } from "./settings.ts"
+import {
+  expectedVariables,
+  isDevelopmentFlag,
+  isModeVariable,
+  isOnByDefault,
+  kindOf,
+  offValues,
+} from "./settings.ts"
 
 /** The files of the application in `folder`: its own, those of the packages it uses, and the root's examples. */
-export function scopeOf(project: Project, { folder, packages = [] }: Guess): Project {
-  if (folder === undefined) return project
+export function scopeOf(project: Project, plan: Plan): Project {
+  const { folder = imageOf(plan)?.context ?? ".", packages = [] } = plan
+  if (folder === ".") return project
   const isShared = (file: string): boolean => !file.includes("/") && /env|compose|^package\.json$/.test(file)
   const isOwn = (file: string): boolean => [folder, ...packages].some((own) => file.startsWith(`${own}/`))
   return { ...project, files: [...project.files.filter(isOwn), ...project.files.filter(isShared)] }
 }
 
-/** Adds the services and the variables that the project's files name, and selects production mode. */
-export function withConfiguration(project: Project, found: Guess): Guess {
-  const scope = scopeOf(project, found)
-  const catalog = catalogOf(scope)
-  const expected = expectedVariables(catalog)
-  const inlined = expected.filter((name) => found.buildConfig?.includes(name))
-  const { buildConfig = [] } = found
-  if (isStatic(found)) return { ...found, variables: inlined }
+/** `database`: the user's choice. `preset`: the variables that an image or a Compose file sets. */
+type Known = { readonly database?: string | undefined; readonly preset?: readonly string[] }
+
+/** Adds the services and the variables that the project's code names, and selects production mode. */
+export function withConfiguration(project: Project, plan: Plan, { database, preset = [] }: Known = {}): Plan {
+  const scope = scopeOf(project, plan)
+  const all = catalogOf(scope, plan)
+  // An image's own secret is as public as a default in the code.
+  const catalog = all.filter(
+    (one) => !(one.name in plan.env) && (!preset.includes(one.name) || kindOf(one) === "secret"),
+  )
+  // A front end's variables are part of the image.
+  const expected = expectedVariables(catalog).filter((name) => !(imageOf(plan) && publicVariable.test(name)))
+  const inlined = expected.filter((name) => plan.buildConfig?.includes(name))
+  const { buildConfig = [] } = plan
+  if (isStatic(plan)) return { ...plan, variables: inlined }
   const source = sourceOf(scope, scope.files)
-  const mode = productionMode(catalog, source, found.env.NODE_ENV !== undefined)
-  const uses = servicesOf(scope, catalog)
+  const mode = productionMode(catalog, source, plan.env.NODE_ENV !== undefined)
+  const uses = plan.services ?? servicesOf(scope, all, database)
   // Without a server, a variable such as DATABASE_URL names a file.
   const files = catalog.filter(
     (one) => uses.length === 0 && one.use === "required" && !one.isCommitted && namesFile(one),
   )
-
-  // Django's build loads its settings.
-  const loadsSettings = found.build?.includes("collectstatic")
-  const configured: Guess = {
-    ...found,
-    env: { ...mode, ...engineVariables(catalog, uses, found), ...found.env },
-    buildEnv: loadsSettings ? { ...mode, ...found.buildEnv } : found.buildEnv,
+  const loadsSettings = plan.buildLoadsSettings
+  const configured: Plan = {
+    ...plan,
+    env: { ...mode, ...engineVariables(catalog, uses, plan), ...plan.env },
+    buildEnv: loadsSettings ? { ...mode, ...plan.buildEnv } : plan.buildEnv,
     buildConfig,
     variables: union(
-      found.variables,
+      plan.variables,
       expected,
       files.map(({ name }) => name),
     ),
@@ -51,11 +67,12 @@ export function withConfiguration(project: Project, found: Guess): Guess {
   const stored = required.filter((name) =>
     variableNamed(catalog, name).reads.some(({ isOfBuild }) => isOfBuild),
   )
-  return { ...configured, buildConfig: union(buildConfig, loadsSettings ? required : stored) }
+  const ofBuild = union(buildConfig, loadsSettings ? required : stored)
+  return attributed(plan, { ...configured, buildConfig: ofBuild }, "the code")
 }
 
 /** Variables such as DB_DIALECT, for which the project has neither a default nor an example. */
-function engineVariables(catalog: Catalog, uses: readonly ServiceUse[], { env }: Guess): Guess["env"] {
+function engineVariables(catalog: Catalog, uses: readonly ServiceUse[], { env }: Plan): Plan["env"] {
   const sql = uses.find(({ name }) => services[name].sql)?.name
   const engine = env.PYTHONPATH ? `django.db.backends.${sql}` : sql && services[sql].schemes[0]
   const open = catalog.filter(
@@ -66,7 +83,7 @@ function engineVariables(catalog: Catalog, uses: readonly ServiceUse[], { env }:
 }
 
 /** The values that turn off a development mode which the project has by default, or in its example. */
-function productionMode(catalog: Catalog, source: string, isNode: boolean): Guess["env"] {
+function productionMode(catalog: Catalog, source: string, isNode: boolean): Plan["env"] {
   const entries = catalog.flatMap((variable) => {
     const { name, example = "", use } = variable
     if (!isModeVariable(name) || use === "none" || /PORT$|HOST$/.test(name)) return []

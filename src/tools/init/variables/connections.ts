@@ -1,9 +1,10 @@
 import { type ConnectionPart, connectionParts } from "../../../preflight/throwaway/stand-ins.ts"
 import { type ServiceName, serviceNames, services } from "../../../services/engines.ts"
-import type { ConnectionVariable, ServiceUse } from "../guess.ts"
+import { composeFile } from "../compose/read.ts"
+import type { ConnectionVariable, ServiceUse } from "../plan.ts"
 import type { Project } from "../project.ts"
 import { isTest } from "../source.ts"
-import { type Catalog, composeFile, type Variable, variableNamed } from "./catalog.ts"
+import { type Catalog, type Variable, variableNamed } from "./catalog.ts"
 
 type Signs = {
   /** Its drivers, as a list of dependencies or the code of a project without one names them. */
@@ -41,7 +42,7 @@ const schemeOf = ({ example = "" }: Variable): string | undefined => /^([\w+:]+)
 export const namesFile = ({ example = "" }: Variable): boolean =>
   /^file:|^sqlite.*\/|\.(db|sqlite3?)$/.test(example)
 
-const serviceOfScheme = (scheme = ""): ServiceName | undefined =>
+export const serviceOfScheme = (scheme = ""): ServiceName | undefined =>
   serviceNames.find((name) => services[name].schemes.includes(scheme.replace(/^jdbc:|\+.*/g, "")))
 
 type Candidate = ConnectionVariable & { readonly service: ServiceName | undefined }
@@ -117,25 +118,47 @@ function usualScheme(name: ServiceName, project: Project): string | undefined {
 }
 
 /** The main database, if the project has a driver for a server, and the other servers that its variables name. */
-export function servicesOf(project: Project, catalog: Catalog): readonly ServiceUse[] {
-  const [dependencies, compose] = [textOf(project, manifest), textOf(project, composeFile)]
-  const images = compose.match(/(?<=^\s*image:).*/gm) ?? []
-  const candidates = candidatesIn(catalog)
-  const evidence = (name: ServiceName): number =>
-    2 * Number(candidates.some(({ service }) => service === name)) +
-    Number(images.some((image) => signs[name].word.test(image)))
-  const used = serviceNames
-    .filter((name) => signs[name].drivers.test(dependencies))
-    .toSorted((a, b) => evidence(b) - evidence(a))
-  const main = used.find((name) => name !== "redis")
-  // A project that offers a choice of SQL servers needs only one.
-  const isNeeded = (name: ServiceName): boolean => !(main && services[main].sql && services[name].sql)
+export function servicesOf(project: Project, catalog: Catalog, database?: string): readonly ServiceUse[] {
+  const used = serversOf(project, catalog)
+  const main =
+    database === undefined
+      ? used.find((name) => name !== "redis")
+      : serviceNames.find((name) => name === database)
+  // A project that offers a choice of servers needs only one.
+  const isNeeded = (name: ServiceName): boolean =>
+    name === "redis" || (database === undefined && !(main && services[main].sql && services[name].sql))
   return [
     ...(main ? [serviceUse(main, project, catalog, true)] : []),
     ...used
       .filter((name) => name !== main && isNeeded(name))
       .map((name) => serviceUse(name, project, catalog, false)),
   ].filter(({ variables }) => variables.length > 0)
+}
+
+/** The databases among which the project offers a choice, the most likely first. An image runs with its defaults. */
+export function databasesOf(project: Project, catalog: Catalog, isImage: boolean): readonly string[] {
+  const servers = serversOf(project, catalog).filter((name) => name !== "redis")
+  const hasSqlite =
+    /sqlite|libsql|com\.h2database/i.test(textOf(project, manifest)) || catalog.some(namesFile)
+  const isRequired = candidatesIn(catalog).some(({ name, service, part }) => {
+    const variable = variableNamed(catalog, name)
+    return service !== "redis" && part === "url" && variable.use === "required" && !namesFile(variable)
+  })
+  if (!hasSqlite) return servers
+  return isImage && !isRequired ? ["sqlite", ...servers] : [...servers, "sqlite"]
+}
+
+/** The servers for which the project has a driver, those with further evidence first. */
+function serversOf(project: Project, catalog: Catalog): readonly ServiceName[] {
+  const [dependencies, compose] = [textOf(project, manifest), textOf(project, composeFile)]
+  const images = compose.match(/(?<=\bimage:).*/g) ?? []
+  const candidates = candidatesIn(catalog)
+  const evidence = (name: ServiceName): number =>
+    2 * Number(candidates.some(({ service }) => service === name)) +
+    Number(images.some((image) => signs[name].word.test(image)))
+  return serviceNames
+    .filter((name) => signs[name].drivers.test(dependencies))
+    .toSorted((a, b) => evidence(b) - evidence(a))
 }
 
 /** PostgreSQL's drivers read these themselves, unless the code passes other values. */

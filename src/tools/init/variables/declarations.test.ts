@@ -1,16 +1,16 @@
 import { expect, it } from "vitest"
 import { parse } from "yaml"
 import { readPolicy } from "../../../config/read-policy.ts"
-import { found } from "../detect.fixture.ts"
-import type { Guess } from "../guess.ts"
+import { planFor } from "../detect.fixture.ts"
 import { pipelineFile } from "../pipeline-file.ts"
+import type { Plan } from "../plan.ts"
 
-type Files = Parameters<typeof found>[0]
+type Files = Parameters<typeof planFor>[0]
 
 /** The valid file for a project, with its placeholders as `{name}`. */
-function fileFor(files: Files, more: Partial<Guess> = {}) {
+function fileFor(files: Files, more: Partial<Plan> = {}) {
   const text = pipelineFile({
-    ...(found(files) as Guess),
+    ...(planFor(files) as Plan),
     ...more,
     app: "shop",
     test: undefined,

@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto"
 import { secretStandIn } from "../../../preflight/throwaway/stand-ins.ts"
 import type { Catalog, Variable } from "./catalog.ts"
 import { connectionOf } from "./connections.ts"
@@ -17,17 +18,36 @@ const ownWords =
   /^(SECRET|KEYS?|SALT|PEPPER|TOKEN|BASE|PRIVATE|JWT|SESSIONS?|SESS|COOKIES?|CSRF|AUTH|NEXTAUTH|BETTER|PAYLOAD|APP|DJANGO|FLASK|NUXT|ACCESS|REFRESH|RESET|VERIFY|ACTIVATION|SIGNING|ENCRYPTION|CRYPTO|HASH|SECURITY|PASSWORD|EXPRESS|SERVER|MY|SUPER|OR|SEC|PROD)$/
 export const ownAddress =
   /(^|_)(APP|BASE|SITE|PUBLIC|AUTH|NEXTAUTH|SERVER|ROOT|WEB|HOST|BACKEND|API|CLIENT|FRONTEND)_?URL$|ORIGINS?$/
-const placeholder = /^<|your|xxx|change.?(me|this)|replace|example|\.\.\.|\$\{/i
+export const placeholder = /^<|your|xxx|change.?(me|this)|replace|example|\.\.\.|\$\{/i
 
-export function kindOf({ name, example = "" }: Pick<Variable, "name" | "example">): Kind {
+/** The secret of a session, or the password of the first account, whatever the name begins with. */
+const ownEnding =
+  /((SESSION|JWT|COOKIE|CSRF|ENCRYPTION|SIGNING|CREDS)_?(SECRET|KEY)(_?KEY)?|SALT|(ADMIN|SUPERUSER)_?(PASS(WORD)?|TOKEN))$/i
+
+/** Whether a value must stay out of a committed file. */
+export const isConfidential = (name: string, value: string): boolean =>
+  (secretLike.test(name) &&
+    !aboutSecret.test(name) &&
+    !/(USER(NAME)?|UR[LI]|FILE|PATH|DIR|ID)$|PUBLIC|KEYCLOAK_(?!.*(SECRET|PASS))/i.test(name) &&
+    !/^(true|false|yes|no|on|off|\d{1,3})$/i.test(value)) ||
+  /:\/\/[^/@]*:[^/@]+@|\b(password|pwd|token|secret|key)=./i.test(value)
+
+export function kindOf({
+  name,
+  example = "",
+  hasOwnPrefix,
+}: Pick<Variable, "name" | "example" | "hasOwnPrefix">): Kind {
   if (/ALLOWED_HOSTS$/.test(name)) return "hosts"
   if (secretLike.test(name) && !aboutSecret.test(name) && !/UR[LI]$/.test(name)) {
     const words = name
       .toUpperCase()
       .replace(/(?<=.)(SECRET|KEY)/g, "_$1")
       .split(/_+/)
+      .slice(hasOwnPrefix ? 1 : 0)
     const isOwn =
-      words.every((word) => ownWords.test(word)) && /SECRET|SEC$|SALT|PEPPER|._?KEY|JWT|SESSION/i.test(name)
+      (ownEnding.test(name) && !/DB|DATABASE|SQL|LDAP|WEBHOOK|SLACK/i.test(name)) ||
+      (words.every((word) => ownWords.test(word)) &&
+        /SECRET|SEC$|SALT|PEPPER|._?KEY|JWT|SESSION|^[A-Z]+_PASSWORD$/i.test(name))
     return isOwn && name !== "SECRET_ACCESS_KEY" && name !== "ACCESS_KEY" ? "secret" : "credential"
   }
   const isLocal = /^https?:\/\/([\w.-]*localhost|127\.0\.0\.1|0\.0\.0\.0)\b/.test(example)
@@ -71,6 +91,8 @@ export const expectedVariables = (catalog: Catalog): readonly string[] =>
       const kind = kindOf(variable)
       if (!isSetting(variable)) return false
       if (kind === "hosts" && variable.reads.some(({ fallback }) => fallback?.includes("*"))) return false
+      // An account's password is often a switch that creates the account.
+      if (kind === "secret" && /ADMIN|SUPERUSER|PASS/i.test(variable.name)) return false
       if (kind === "secret" || kind === "hosts") return use !== "unknown" || documentedIn !== undefined
       if (kind === "address" && isOfProvider(variable, catalog)) return false
       if (kind === "address")
@@ -117,10 +139,14 @@ export const overriddenDefaults = (catalog: Catalog, known: readonly string[]): 
     .map(({ name }) => name)
 
 /** The host names of health checks, with the separator that the application expects. */
-export function localHosts({ example = "", reads }: Variable, others: readonly string[] = []): string {
-  const hosts = [...others, "localhost", "127.0.0.1"]
+export function localHosts({ example = "", reads }: Variable): string {
+  const hosts = ["localhost", "127.0.0.1"]
   if (example.startsWith("[")) return JSON.stringify(hosts)
-  return hosts.join(reads.some(({ around }) => /HOSTS.*\.split\((" "|' ')?\)/.test(around)) ? " " : ",")
+  return hosts.join(
+    /\w \w/.test(example) || reads.some(({ around }) => /HOSTS.*\.split\((" "|' ')?\)/.test(around))
+      ? " "
+      : ",",
+  )
 }
 
 /** The value of a variable in a trial run. Examples of credentials are not used, since some are real. */
@@ -135,7 +161,7 @@ export function standInFor(variable: Variable): string {
       if (example.startsWith("[")) return '["http://localhost"]'
       return /^\w+:\/\/[^$]*$/.test(example) ? example : "http://localhost"
     case "secret":
-      return secretStandIn(name)
+      return randomSecret(variable)
     default:
       if (/DSN$/i.test(name)) return "http://key@localhost/1"
       if (/UR[LI]$|ENDPOINT$/i.test(name)) return "http://localhost"
@@ -145,4 +171,18 @@ export function standInFor(variable: Variable): string {
       if (/BUCKET|REGION|NAME$/i.test(name)) return "throwaway"
       return secretStandIn(name)
   }
+}
+
+/** Applications check the length and the alphabet of a key, which its example or its name shows. */
+export function randomSecret({ name, example = "" }: Variable): string {
+  const hex = randomBytes(64).toString("hex")
+  if (/PASS/i.test(name)) return `Aa1-${hex.slice(0, 20)}`
+  if (/^[\w+/-]{43}=$/.test(example))
+    return `${randomBytes(32).toString("base64url").replaceAll(/[-_]/g, "A")}=`
+  return [16, 32, 128].includes(example.length) &&
+    /KEY|_IV/i.test(name) &&
+    /^\w+$/.test(example) &&
+    !/SECRET/i.test(name)
+    ? hex.slice(0, example.length)
+    : secretStandIn(name)
 }

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
-import { found, projectOf } from "../detect.fixture.ts"
+import { planFor, projectOf } from "../detect.fixture.ts"
 import { catalogOf } from "./catalog.ts"
-import { checklist } from "./checklist.ts"
+import { checklist, configurationLines } from "./checklist.ts"
 import { readsIn } from "./reads.ts"
 
 it.each([
@@ -37,8 +37,8 @@ const express = (dependencies: object, source: string, files: Record<string, str
   ...files,
 })
 
-const connections = (files: Parameters<typeof found>[0]) =>
-  found(files)?.services?.map(({ name, variables }) => [
+const connections = (files: Parameters<typeof planFor>[0]) =>
+  planFor(files)?.services?.map(({ name, variables }) => [
     name,
     ...variables.map((one) => `${one.name} ${one.part}`),
   ])
@@ -103,22 +103,25 @@ new Stripe(process.env.STRIPE_KEY); process.env.LOG_LEVEL ?? "info"; process.env
       "README.md": "Set these:\n```\nPAGE_SIZE = 8\n```",
     },
   )
-  const known = found(files)
+  const known = planFor(files)
   expect(known && checklist(known, catalogOf(projectOf(files)), true)).toEqual([
     expect.stringContaining("its own empty PostgreSQL, and Immunity sets DATABASE_URL."),
     expect.stringContaining("To use an existing database"),
-    expect.stringContaining("production.env"),
-    "  JWT_EXPIRES_IN=30d   # as in .env.example",
-    "  PAGE_SIZE=8   # as in README.md",
-    expect.stringMatching(/^ {2}JWT_SECRET= +# random/),
     expect.stringMatching(/^It also reads STRIPE_KEY, which the trial left unset/),
+  ])
+  expect(
+    known && configurationLines(known, catalogOf(projectOf(files)), 8102).map(({ text }) => text),
+  ).toEqual([
+    "JWT_EXPIRES_IN=30d   # as in .env.example",
+    "PAGE_SIZE=8   # as in README.md",
+    expect.stringMatching(/^JWT_SECRET=[\da-f]{64} +# generated/),
   ])
 })
 
 it("leaves the database out of a URL to which the application appends it", () => {
   const files = express({ mongoose: "8" }, "mongoose.connect(`$" + "{process.env.MONGO_URI}/shop`)")
-  const known = found(files)
-  expect(known && checklist(known, [], true)).toContainEqual(
+  const known = planFor(files)
+  expect(known && configurationLines(known, [], 8102).map(({ text }) => text)).toContainEqual(
     expect.stringMatching(/MONGO_URI=mongodb:\/\/HOST:27017 /),
   )
 })
@@ -128,7 +131,7 @@ it("selects production mode in a project that defaults to development", () => {
 app.config.from_object({"development": Development, "production": Production}[os.getenv("FLASK_CONFIG", "development")])
 app.debug = os.getenv("DEBUG", "true") == "true"
 signs_everyone_in = os.getenv("DEVELOPMENT_MODE", "True") == "True"`
-  expect(found({ "requirements.txt": "flask", "app.py": source })?.env).toMatchObject({
+  expect(planFor({ "requirements.txt": "flask", "app.py": source })?.env).toMatchObject({
     FLASK_CONFIG: "production",
     DEBUG: "false",
     DEVELOPMENT_MODE: "False",

@@ -1,0 +1,135 @@
+import { existsSync, readFileSync } from "node:fs"
+import { resolve } from "node:path"
+import { printProblems } from "../../config/problem.ts"
+import { readPolicy } from "../../config/read-policy.ts"
+import { decodeText } from "../../core/model/decode-text.ts"
+import type { Policy } from "../../core/model/policy.ts"
+import { engineSocket } from "../../installation/local-providers.ts"
+import { exit, Stop } from "../../lib/exit.ts"
+import { familyOf } from "../../preflight/throwaway/declared-services.ts"
+import type { Description, InitOptions } from "./describe-project.ts"
+import { type Plan, type ServiceUse, union } from "./plan.ts"
+import { productionValues } from "./production-env.ts"
+import { type Project, projectIn } from "./project.ts"
+import { buildText, commandText } from "./shell-text.ts"
+import { chooseByTrial } from "./trial/choice.ts"
+import type { TrialOptions } from "./trial/trial.ts"
+import { catalogOf } from "./variables/catalog.ts"
+import { scopeOf } from "./variables/configuration.ts"
+import { servicesOf } from "./variables/connections.ts"
+import { declarationsOf } from "./variables/declarations.ts"
+import { expectedVariables } from "./variables/settings.ts"
+
+const file = "immunity.yaml"
+
+/** Tries the working folder's immunity.yaml as it is, with the values of production.env. */
+export async function checkFile(
+  { trialNetwork }: InitOptions,
+  exploration: TrialOptions["exploration"],
+): Promise<Omit<Description, "file">> {
+  if (!existsSync(file)) throw new Stop(exit.usage, `${file} does not exist; create it with: immunity init`)
+  const text = decodeText(readFileSync(file))
+  const read = readPolicy(text, { file })
+  if ("problems" in read) throw new Stop(exit.config, printProblems(read.problems, text))
+  const { policy } = read
+  const folder = resolve(policy.build.root ?? ".")
+  const [project, values] = [projectIn(folder), productionValues()]
+  const plan = planOf(policy, project, Object.keys(values))
+  const choice = await chooseByTrial(plan, {
+    app: policy.app,
+    folder,
+    project,
+    policyOf: () => policy,
+    engine: await engineSocket(),
+    isIsolated: !trialNetwork,
+    exploration,
+    existing: { values, linesOf },
+  })
+  const port = Number(policy.regions.at(-1)?.listen.split(":").at(-1))
+  return { ...choice, app: policy.app, own: projectIn("."), project, port, choices: [] }
+}
+
+/** `configured`: the names in production.env. */
+function planOf(
+  { build, run, releaseCommand, processes = [], regions }: Policy,
+  project: Project,
+  configured: readonly string[],
+): Plan {
+  const { dockerfile, output: context } = build
+  const plan: Plan = {
+    by: file,
+    start: dockerfile
+      ? { dockerfile, context }
+      : build.static === undefined
+        ? run.start
+        : { static: build.static },
+    release: releaseCommand?.command,
+    processes: processes.map(({ name, start }) => ({ name, start, isSingleton: false })),
+    env: run.env,
+    buildConfig: build.config,
+    health: run.health.runs || dockerfile ? undefined : run.health.path,
+    healthHost: run.health.host,
+    worker: run.health.runs && { isSingleton: false },
+    singleton: regions.every(({ strategy }) => strategy === "recreate")
+      ? { scope: "server", because: "the file says so" }
+      : undefined,
+    data: run.data,
+    writable: run.writable,
+    notes: [],
+  }
+  const scope = scopeOf(project, plan)
+  const catalog = catalogOf(scope)
+  const declared = (run.services ?? []).flatMap((service): ServiceUse | readonly [] => {
+    const [name, variables] = [familyOf(service), Object.entries(service.variables)]
+    return name === undefined
+      ? []
+      : {
+          name,
+          declaredAs: { name: service.name, engine: name },
+          variables: variables.map(([key, template]) => ({ name: key, part: "url", template })),
+        }
+  })
+  // A disposable server stands in for each one that the configuration leads to.
+  const external = servicesOf(scope, catalog)
+    .filter(
+      (use) =>
+        !declared.some(({ name }) => name === use.name) &&
+        use.variables.some(({ name }) => configured.includes(name)),
+    )
+    .map((use) => ({ ...use, externalBecause: "production.env has its address" }))
+  const set = [
+    ...Object.keys(run.env),
+    ...(run.services ?? []).flatMap(({ variables }) => Object.keys(variables)),
+  ]
+  const imageServices = (run.services ?? [])
+    .filter((service) => !familyOf(service))
+    .map(({ name, definition, variables }) => ({
+      ...definition,
+      name,
+      image: definition.image ?? "",
+      variables,
+    }))
+  return {
+    ...plan,
+    services: [...declared, ...external],
+    imageServices,
+    variables: union(expectedVariables(catalog), build.config).filter((name) => !set.includes(name)),
+  }
+}
+
+/** The keys in which a trial may find the file lacking. */
+const linesOf = (plan: Plan): readonly string[] => [
+  ...(plan.data ?? []).map((folder) => `run: { data: [${folder}] }`),
+  ...(plan.dataFiles ?? []).map((path) => `run: { data: [{ file: ${path} }] }`),
+  ...Object.entries(plan.env).map(([name, value]) => `run: { env: { ${name}: ${JSON.stringify(value)} } }`),
+  `run: { health: { path: ${plan.health}${plan.healthHost ? `, host: ${plan.healthHost}` : ""} } }`,
+  ...(plan.singleton ? ["strategy: recreate, with size: 1, in each region"] : []),
+  ...declarationsOf(plan).flatMap(({ name, family, variables }) =>
+    Object.entries(variables).map(
+      ([key, value]) => `services: { ${name}: { engine: ${family}, variables: { ${key}: "${value}" } } }`,
+    ),
+  ),
+  `build: { env: ${JSON.stringify(plan.buildEnv ?? {})}, config: [${plan.buildConfig?.join(", ") ?? ""}] }`,
+  `at the end of build.command: ${buildText(plan)}`,
+  `at the beginning of start: ${commandText(plan, "")}`,
+]

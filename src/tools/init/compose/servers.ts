@@ -1,0 +1,249 @@
+// Turns the services that the application uses into declared services.
+
+import { posix } from "node:path"
+import {
+  majorOf,
+  placeholder,
+  placeholders,
+  serviceEngines,
+  splitImage,
+} from "../../../core/model/services.ts"
+import { isWithin } from "../../../lib/file-trees.ts"
+import { imagePattern, volumePattern } from "../../../ports/service-schemas.ts"
+import { readDockerfile } from "../dockerfiles.ts"
+import type { ImageService, ServiceUse } from "../plan.ts"
+import type { Project } from "../project.ts"
+import type { Catalog } from "../variables/catalog.ts"
+import { postgresqlVariables, serviceUse } from "../variables/connections.ts"
+import { whyUnusable } from "../variables/declarations.ts"
+import { isConfidential } from "../variables/settings.ts"
+import { engineOf, nameOfImage, usualPortOf } from "./known-images.ts"
+import { type Link, linksTo } from "./links.ts"
+import type { ComposeService, Mount } from "./model.ts"
+
+type Variables = Readonly<Record<string, string>>
+
+export type Surroundings = {
+  readonly project: Project
+  readonly catalog: Catalog
+  /** The application's variables that no other service has claimed. */
+  readonly variables: Variables
+  /** The engines that are declared already. */
+  readonly uses: readonly ServiceUse[]
+}
+
+/** Without `use` and `image`, it cannot be declared. `claimed`: the application's variables that it sets. */
+export type Translated = {
+  readonly use?: ServiceUse
+  readonly image?: ImageService
+  readonly claimed: readonly string[]
+  readonly leftOut: readonly string[]
+}
+
+const initFolder = "/docker-entrypoint-initdb.d"
+const maxScript = 19_000
+const commands = { postgresql: "postgres", mysql: "mysqld", mariadb: "mariadbd", mongodb: "mongod" } as const
+
+/** The image of a service, or the one that its Dockerfile only configures. */
+export const imageOfService = (project: Project, { image, build }: ComposeService): string =>
+  build ? readDockerfile(project, build.dockerfile, build).base : (image ?? "").replace(/:[^/]*\$.*/, "")
+
+/** A database becomes an engine, which has dumps and migration trials, if variables can pass it the generated login. */
+export function translateServer(service: ComposeService, surroundings: Surroundings): Translated {
+  const { project, catalog, variables, uses } = surroundings
+  const image = imageOfService(project, service)
+  const engine = engineOf(image)
+  const family = engine && serviceEngines[engine].family
+  const isFirst = !uses.some(({ name }) => name === family)
+  const isMain = family !== undefined && family !== "redis" && uses.every(({ name }) => name === "redis")
+  const links = linksTo({ service, family, isMain }, variables)
+  const claimed = links.map(({ name }) => name)
+  const asImage = imageServiceOf(project, service, image, links)
+  const unused = (keys: readonly string[], because: string): readonly string[] =>
+    keys.length > 0 ? [`${service.name}: ${keys.join(", ")}, because ${because}`] : []
+  const scripts = service.mounts.filter(({ target }) => isWithin(target, [initFolder]))
+  const { tag } = splitImage(image)
+  const version = /^(?:pg)?(\d+(?:\.\d+)?)/.exec(tag)?.[1]
+  // The shell of the engine is not in older images.
+  const isSupported = engine !== "mongodb" || !(Number(version) < 6)
+  const hasScript = asImage?.env.INIT_SCRIPT !== undefined
+  const files = service.mounts.filter(
+    (mount) => !isStorage(project, mount) && !(hasScript && scripts.includes(mount)),
+  )
+  const leftOut = [
+    ...unused(
+      hasScript ? scripts.map(({ source }) => `later changes of ${source}`) : [],
+      "INIT_SCRIPT is a copy, which runs only on an empty database",
+    ),
+    ...unused(
+      files.map(({ target }) => `the mount at ${target}`),
+      "a service gets no files from the repository or the server",
+    ),
+    ...unused(
+      [...(service.build ? ["build"] : []), ...(service.entrypoint ? ["entrypoint"] : [])],
+      "a service runs a published image",
+    ),
+  ]
+  if (engine && family && isFirst && isSupported && !hasScript) {
+    const declared = links.map(({ name, part, scheme, forEngine }) => ({
+      name,
+      part,
+      scheme,
+      template: known(forEngine),
+    }))
+    const hasAddress = declared.some(({ part }) => part === "url" || part === "host")
+    // The code may read a password, or the whole address, that the Compose file leaves to a default.
+    const { variables: read, expectsTls } = serviceUse(family, project, catalog, isMain)
+    const further = (read === postgresqlVariables && hasAddress ? [] : read).filter(
+      ({ name, part }) =>
+        !(name in variables) &&
+        !(hasAddress && part === "url") &&
+        !declared.some((one) => one.part === part || one.part === "url"),
+    )
+    const isOfficial = /^(postgres(ql)?|pgautoupgrade|mysql.*|mariadb|mongo.*|redis|valkey|keydb)$/.test(
+      nameOfImage(image),
+    )
+    const major =
+      version === undefined || /valkey|keydb/.test(image) || !isOfficial
+        ? undefined
+        : majorOf(engine, version)
+    const declaredAs = {
+      name: hostName(service.name),
+      engine: isOfficial ? `${engine}:${major ?? serviceEngines[engine].defaultVersion}` : engine,
+      image: isOfficial ? undefined : image,
+    }
+    const use = {
+      name: family,
+      variables: [...declared, ...further],
+      expectsTls: expectsTls && !hasAddress,
+      declaredAs,
+      asImage,
+    }
+    if (whyUnusable(use, true) === undefined) {
+      const settings = [...Object.keys(service.environment), ...(service.command ? ["command"] : [])]
+      return {
+        use,
+        claimed,
+        leftOut: [
+          ...leftOut,
+          ...unused(settings, "Immunity sets up the database, with a generated password"),
+        ],
+      }
+    }
+  }
+  return asImage
+    ? { image: asImage, claimed, leftOut }
+    : {
+        claimed: [],
+        leftOut: [
+          `${service.name}: the service and its volumes, because its port or its image is unknown; declare it under services`,
+        ],
+      }
+}
+
+const hostName = (name: string): string =>
+  name
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]+/g, "-")
+    .replace(/^(?![a-z])/, "s")
+    .slice(0, 30)
+    .replace(/-$/, "")
+
+/** A variable without a value, such as the name of a user, gets the same one on both sides. */
+const known = (text: string): string =>
+  text.replaceAll(/\$\{([^}]*)\}/g, (whole, name: string) =>
+    placeholders.some((one) => one === name) ? whole : "app",
+  )
+
+const isStorage = ({ files }: Project, { kind, source = "", target, isReadOnly }: Mount): boolean =>
+  new RegExp(volumePattern).test(target.replace(/\/$/, "")) &&
+  !isReadOnly &&
+  !isWithin(target, [initFolder, "/etc", "/var/run"]) &&
+  (kind === "volume" || (kind === "bind" && !files.includes(source)))
+
+function imageServiceOf(
+  project: Project,
+  service: ComposeService,
+  image: string,
+  links: readonly Link[],
+): ImageService | undefined {
+  const engine = engineOf(image)
+  const port = engine
+    ? serviceEngines[engine].port
+    : Number(links.find((link) => link.port)?.port) || usualPortOf(image) || service.ports[0]?.target
+  if (!port || !new RegExp(imagePattern).test(image)) return undefined
+  const given = Object.entries(service.environment).filter(
+    ([name, { text }]) => text !== "" && /^\w+$/.test(name),
+  )
+  // A shared env_file has the application's settings too.
+  const own = engine
+    ? given.filter(([name]) => /^(POSTGRES|PG|MYSQL|MARIADB|MONGO|REDIS|TZ|LANG)/.test(name))
+    : given
+  const isSecret = (name: string, text: string): boolean =>
+    isConfidential(name, text) && !/ALLOW|RANDOM/.test(name)
+  const secrets = own.flatMap(([name, { text }]) => (isSecret(name, text) ? text : []))
+  const args = (service.command ?? [])
+    .map((word) => (secrets.includes(word) ? placeholder("password") : known(word)))
+    .join("\0")
+    .replaceAll(/(?<=--[\w-]*(?:pass(?:word)?|key)[\0 =])[^\0 ]+/g, placeholder("password"))
+  const name = hostName(service.name)
+  const script = engine && engine !== "redis" && !args ? initScriptOf(project, service) : undefined
+  const hasPassword = secrets.length > 0 || args.includes(placeholder("password"))
+  const variables = Object.fromEntries(
+    links.map(({ name: variable, part, forImage }) => [
+      variable,
+      part === "password" && !hasPassword && engine ? "" : known(forImage),
+    ]),
+  )
+  return {
+    name,
+    image,
+    port,
+    volumes: [
+      ...new Set(
+        service.mounts
+          .filter((mount) => isStorage(project, mount))
+          .map(({ target }) => target.replace(/\/$/, "")),
+      ),
+    ],
+    env: {
+      ...Object.fromEntries(
+        own.map(([key, { text }]) => [key, isSecret(key, text) ? placeholder("password") : known(text)]),
+      ),
+      ...(script && { INIT_SCRIPT: script.text }),
+    },
+    args:
+      script && engine && engine !== "redis"
+        ? [
+            "sh",
+            "-c",
+            `printf %s "$INIT_SCRIPT" >${initFolder}/init${script.extension} && exec docker-entrypoint.sh ${commands[engine]}`,
+          ]
+        : args.split("\0").filter(Boolean),
+    variables: links.some(({ part }) => part === "url" || part === "host")
+      ? variables
+      : { ...variables, [`${name.toUpperCase().replaceAll("-", "_")}_HOST`]: placeholder("host") },
+  }
+}
+
+/** The scripts with which the image fills a new database. They run only once, so the file can hold a copy. */
+function initScriptOf(
+  project: Project,
+  { mounts }: ComposeService,
+): Readonly<Record<"text" | "extension", string>> | undefined {
+  const files = mounts
+    .filter(({ kind, target }) => kind === "bind" && isWithin(target, [initFolder]))
+    .toSorted((a, b) => a.target.localeCompare(b.target))
+    .flatMap(({ source = "" }) =>
+      project.files.filter((file) => file === source || posix.dirname(file) === source).toSorted(),
+    )
+    .filter((file) => /\.(sql|js|sh)$/.test(file))
+  const extension = posix.extname(files[0] ?? "")
+  const text = files.map(project.read).join("\n")
+  const isPlain =
+    files.every((file) => file.endsWith(extension)) &&
+    !/\$\{|PASSWORD\s+'|IDENTIFIED\s|\bpwd["']?\s*:/i.test(text)
+  return extension !== "" && extension !== ".sh" && isPlain && text.length < maxScript
+    ? { text, extension }
+    : undefined
+}

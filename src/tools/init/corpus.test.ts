@@ -1,0 +1,94 @@
+// Each folder of the corpus is a small project of one shape. To accept a changed plan, run Vitest with --update.
+
+import { readdirSync } from "node:fs"
+import { join, resolve } from "node:path"
+import { expect, it } from "vitest"
+import { readPolicy } from "../../config/read-policy.ts"
+import { readCompose } from "./compose/read.ts"
+import { planOf } from "./declared-plan.ts"
+import { pipelineFile } from "./pipeline-file.ts"
+import { projectIn } from "./project.ts"
+import { Questions } from "./questions.ts"
+import { catalogOf } from "./variables/catalog.ts"
+import { configurationLines } from "./variables/checklist.ts"
+import { scopeOf } from "./variables/configuration.ts"
+
+const corpus = resolve("test/fixtures/projects")
+const shapes = readdirSync(corpus, { withFileTypes: true }).flatMap((entry) =>
+  entry.isDirectory() ? entry.name : [],
+)
+
+async function planned(shape: string, flags = {}, hasEngine = true) {
+  const project = projectIn(join(corpus, shape))
+  const questions = new Questions(flags, false)
+  const plan = await planOf(project, { ask: questions.ask, names: ["shop"], hasEngine })
+  if (!plan) throw new Error(`${shape} has no plan`)
+  const file = pipelineFile({ ...plan, app: "shop", test: undefined, config: "env", ports: [8101, 8102] })
+  return { project, plan, file, choices: questions.choices }
+}
+
+it.for(shapes)("plans %s as its snapshot says", async (shape) => {
+  const { project, plan, file, choices } = await planned(shape)
+  const lines = configurationLines(plan, catalogOf(scopeOf(project, plan), plan), 8102)
+  const output = [
+    ...choices,
+    ...plan.notes.map((note) => `! ${note}`),
+    ...lines.map(({ name, text, isSecret }) => `production.env: ${isSecret ? `${name} is generated` : text}`),
+  ]
+
+  expect(readPolicy(file, { file: "immunity.yaml" })).toMatchObject({ warnings: [] })
+  expect(file + JSON.stringify(lines)).not.toContain("committed-secret")
+  await expect(file + output.map((line) => `## ${line}\n`).join("")).toMatchFileSnapshot(
+    join(corpus, `${shape}.yaml`),
+  )
+})
+
+it.for(shapes.filter((shape) => shape.startsWith("compose-")))(
+  "loses no service or volume of %s",
+  async (shape) => {
+    const { project, plan, file } = await planned(shape)
+    const files = plan.leftOut ? plan.by.split(" and ") : ["compose.yaml"]
+    const compose = readCompose(project, files)
+    if ("problem" in compose) throw new Error(compose.problem)
+    const text = [file, ...plan.notes].join("\n").replaceAll("-", "_")
+    const isDatabase = (name: string) => plan.services?.some(({ declaredAs }) => declaredAs?.name === name)
+    for (const { name, mounts } of compose.services.filter((one) => !isDatabase(one.name))) {
+      expect(text).toContain(name)
+      for (const { source = "/missing", target } of mounts)
+        expect(
+          [source, target].some((part) => text.includes(part.replaceAll("-", "_"))),
+          target,
+        ).toBe(true)
+    }
+  },
+)
+
+it.for([
+  ["compose-frontend-and-api", { service: "frontend" }, /output: "web"/],
+  ["compose-of-servers-only", { database: "postgresql" }, /db: postgresql/],
+  ["compose-web-worker-migration", { from: "source" }, /^start: "npm start" +# from package.json$/m],
+  [
+    "dockerfile-in-subfolder",
+    { data: "/srv/photos" },
+    /uploads".*\n +- "\/srv\/photos" +# from your answer\n(?! +-)/,
+  ],
+] as const)("lets a flag answer a question about %s", async ([shape, flags, expected]) => {
+  const { file, choices } = await planned(shape, flags)
+  expect(file).toMatch(expected)
+  expect(choices.join()).not.toContain(`--${Object.keys(flags)[0]}`)
+})
+
+it("names the possible answers if a flag has another", async () => {
+  await expect(planned("compose-frontend-and-api", { service: "db" })).rejects.toThrow(
+    '--service "db" is not possible here; use api or frontend',
+  )
+})
+
+it("keeps a Compose file without an engine, but says that it replaces a Dockerfile by processes", async () => {
+  expect((await planned("compose-web-worker-migration", {}, false)).file).toMatch(/worker:.*invoices/s)
+  const { plan } = await planned("dockerfile-with-sqlite-or-server", {}, false)
+  expect([plan.start, plan.notes.at(-1)]).toEqual([
+    "npm start",
+    expect.stringMatching(/^Dockerfile is not used/),
+  ])
+})

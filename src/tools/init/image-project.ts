@@ -1,0 +1,72 @@
+import { posix } from "node:path"
+import { isWithin } from "../../lib/file-trees.ts"
+import { guessFor } from "./detect.ts"
+import type { Dockerfile } from "./dockerfiles.ts"
+import { uploads, withUploadFolders } from "./folders.ts"
+import { inSubfolder, type Plan, type Step, union } from "./plan.ts"
+import { below, type Project } from "./project.ts"
+import { pathText } from "./shell-text.ts"
+import { attributed } from "./sources.ts"
+import { envFile } from "./variables/catalog.ts"
+
+const copiedDockerfile = "Dockerfile.immunity"
+
+/** The plan that builds a Dockerfile and runs the image as it says. */
+export function imagePlan(project: Project, dockerfile: Dockerfile): Plan {
+  const { path, context, target, missing } = dockerfile
+  const guess = guessFor(below(project, context))
+  const folder = context === "." ? undefined : context
+  const isInside = folder === undefined || isWithin(path, [context])
+  // Variables replace a settings file that git ignores. Anything else that is missing is a result of the project's build.
+  const settings = missing.filter((source) => envFile.test(source))
+  const isPrebuilt = missing.length > settings.length && guess?.folder === undefined
+  const steps: readonly Step[] = [
+    ...(isInside ? [] : [{ run: `cp ${pathText(path)} ${pathText(`${context}/${copiedDockerfile}`)}` }]),
+    ...settings.map((file) => ({ run: `touch ${pathText(posix.join(context, file))}` })),
+  ]
+  return {
+    by: path,
+    start: { dockerfile: isInside ? posix.relative(context, path) : copiedDockerfile, context, target },
+    env: {},
+    build: isPrebuilt ? inSubfolder(folder, guess?.build) : [],
+    afterBuild: steps,
+    health: undefined,
+    // An image may migrate when it starts, so these are tried only if its tables are missing.
+    otherReleases: union(guess?.release === undefined ? [] : [guess.release], guess?.otherReleases),
+    notes: [],
+  }
+}
+
+/** Adds the folders that the Dockerfile or git reserves for users' files, unless a volume keeps one of that name. */
+export function withImageFolders(project: Project, dockerfile: Dockerfile, plan: Plan): Plan {
+  const { context, folders, volumes, workingFolder, path } = dockerfile
+  const kept = [...volumes, ...(plan.data ?? []), ...(plan.writable ?? [])]
+  const adding = (before: Plan, candidates: readonly string[], source: string): Plan => {
+    const known = [...kept, ...(before.data ?? [])]
+    const added = candidates.filter(
+      (folder) =>
+        !isWithin(workingFolder, [folder]) &&
+        !known.some(
+          (other) =>
+            isWithin(folder, [other]) ||
+            isWithin(other, [folder]) ||
+            posix.basename(other) === posix.basename(folder),
+        ),
+    )
+    return attributed(before, { ...before, data: union(before.data, added) }, source)
+  }
+  const own = below(project, context)
+  const hasFiles = (folder: string): boolean =>
+    own.files.some((file) => isWithin(file, [posix.relative(workingFolder, folder)]))
+  const created = adding(
+    plan,
+    folders.filter((folder) => uploads.test(posix.basename(folder)) && !hasFiles(folder)),
+    path,
+  )
+  const { data = [], sources = {} } = withUploadFolders({ ...plan, data: [], writable: [] }, own)
+  return data.reduce(
+    (result, folder) =>
+      adding(result, [posix.join(workingFolder, folder)], sources[`data.${folder}`] ?? path),
+    created,
+  )
+}

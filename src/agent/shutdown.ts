@@ -10,7 +10,7 @@ const groupTimeoutMs = 600_000
 export type ShutdownParts = {
   readonly instances: () => Promise<readonly string[]>
   readonly stopServices?: () => Promise<void>
-  readonly compute: Pick<Compute, "groups" | "stop" | "forget" | "releaseClaim">
+  readonly compute: Pick<Compute, "groups" | "stop" | "forget" | "removalsEnded" | "releaseClaim">
   /** Stops restarting routers; resolves with the pid of the last one that was started and still runs. */
   readonly stopSupervising: () => Promise<number | undefined>
   /** PIDs of the routers that respond. */
@@ -43,6 +43,8 @@ export async function shutDown(parts: ShutdownParts): Promise<readonly string[]>
       }),
     ),
   )
+  // Files of a private layer may still be copied. The next agent completes a removal that takes longer.
+  await Promise.race([compute.removalsEnded?.(), sleep(timeoutMs, undefined, { ref: false })])
   await tried("the services could not be stopped", async () => parts.stopServices?.())
   const { groups } = compute
   if (groups) await tried("the groups could not be removed", () => removeAll(groups))

@@ -28,6 +28,7 @@ build.target:
   about: The stage of `build.dockerfile` that becomes the image. Stages that it does not use are neither built nor pulled.
   see: platforms/containers.md#the-image-build
   otherwise: the last stage
+  beside: { dockerfile: Dockerfile }
   example: production
 build.output:
   about: The folder that becomes the artifact.
@@ -305,6 +306,7 @@ run.data[].file:
   about: "With `build.dockerfile`, a single file among the code that persists, such as a SQLite database. It implies `writable: /`."
   see: deploy/data-folders.md#a-file-among-the-code
   example: /app/db.sqlite3
+  with: { build: { dockerfile: Dockerfile } }
 run.writable:
   about: Folders that each instance may change. They start with the artifact's content, are removed with the instance, and must not overlap `run.data`. With `build.dockerfile`, `/` makes the whole image writable.
   see: deploy/data-folders.md#caches-and-build-output

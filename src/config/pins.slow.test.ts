@@ -132,7 +132,7 @@ it("covers every pinnable key", () => {
 const unpinnable = {
   "identifies the file": ["version", "app"],
   "is the release itself, which the analysis measures": [
-    ...["command", "dockerfile", "output", "root", "timeout", "env", "config", "by"].map(
+    ...["command", "dockerfile", "target", "output", "root", "timeout", "env", "config", "by"].map(
       (key) => `build.${key}`,
     ),
     ...["protocol", "health", "drain", "memory", "cpus", "env", "config", "pod", "data", "writable"].map(

@@ -123,6 +123,8 @@ export interface Compute {
   capacity?(signal: AbortSignal): Promise<Capacity>
   /** Removes the files of an ended instance, except its log. */
   forget(id: InstanceId): Promise<void>
+  /** Resolves when the removals that `forget` has left to the background are over. */
+  removalsEnded?(): Promise<unknown>
   /** Lets another agent take the place that this one holds alone; called once no instance is left. */
   releaseClaim?(signal: AbortSignal): Promise<void>
 }

@@ -72,6 +72,7 @@ export function sideBySide({ dir, processes, containers: open }: SideBySideParts
     configurationOf: async (id) => (await ownerOf(id)).configurationOf?.(id),
     healthCommand: async (id) => (await ownerOf(id)).healthCommand?.(id),
     layer: async (id) => (await ownerOf(id)).layer?.(id),
+    removalsEnded: async () => opened?.removalsEnded?.(),
     startedUp: (id) => opened?.startedUp?.(id),
     unkeptFiles: () => opened?.unkeptFiles?.() ?? new RescuedFiles(dir).list(),
     listeners: async (id) => (await ownerOf(id)).listeners?.(id),

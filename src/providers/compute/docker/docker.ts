@@ -342,6 +342,10 @@ class DockerCompute implements Compute {
     this.#layers.rescueThen(id, () => this.#remove(id))
   }
 
+  removalsEnded(): Promise<unknown> {
+    return this.#layers.removalsEnded()
+  }
+
   async #remove(id: string): Promise<void> {
     const signal = AbortSignal.timeout(30_000)
     const container = await this.#parts.containers.find(this.#name(id), signal)

@@ -36,7 +36,7 @@ export class LayerWatch {
   readonly #watched = new Map<string, Watched>()
   readonly #startedUp = new Set<string>()
   readonly #leaving: Set<string>
-  readonly #removing = new Set<string>()
+  readonly #removing = new Map<string, Promise<unknown>>()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -103,11 +103,15 @@ export class LayerWatch {
   /** Copies the users' files of a leaving instance and calls `remove`, both in the background. */
   rescueThen(id: string, remove: () => Promise<void>): void {
     if (this.#removing.has(id)) return
-    this.#removing.add(id)
-    void this.#rescue(id, AbortSignal.timeout(longestRescue))
+    const removal = this.#rescue(id, AbortSignal.timeout(longestRescue))
       .then(remove)
       .catch(() => setTimeout(removalRetry, undefined, { ref: false }))
       .finally(() => this.#removing.delete(id))
+    this.#removing.set(id, removal)
+  }
+
+  removalsEnded(): Promise<unknown> {
+    return Promise.all(this.#removing.values())
   }
 
   async forget(id: string): Promise<void> {

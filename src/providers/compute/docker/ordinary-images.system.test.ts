@@ -211,10 +211,9 @@ CMD ["node", "server.js"]`,
     const run = { privateLayer: true, dataFiles: ["notes.db", "/app/new/shop.db"] } as const
     await start("wiki-1", image, run, "wiki")
     expect(await send("wiki-1", "/app/notes.db")).toBe("seed")
+    expect(await compute.layer?.("wiki-1")).toEqual({ isRewritten: false, data: [] })
     for (const file of ["/app/notes.db", "/app/new/shop.db", "/home/web/.npmrc"])
       expect(await send("wiki-1", `${file}?write=one`), file).toBe("one")
-    expect(await compute.layer?.("wiki-1")).toEqual({ isRewritten: false, data: [] })
-
     for (const file of ["/app/server.js", "/app/uploads/a.png", "/home/web/wiki.db"])
       expect(await send("wiki-1", `${file}?write=one`), file).toBe("one")
     await expectOnlyChangeIsDetected("wiki-1")
@@ -233,10 +232,11 @@ CMD ["node", "server.js"]`,
     expect(await send("wiki-2", "/app/server.js")).toBe(server)
     expect(await send("wiki-2", "/app/notes.db")).toBe("one")
     expect(readFileSync(join(engine.data, "wiki/prod/__app__new__shop.db/shop.db"), "utf8")).toBe("one")
-    const { folder } = await until("the copy", () => compute.unkeptFiles?.().find(({ copy }) => copy)?.copy)
+    await compute.removalsEnded?.()
+    const folder = compute.unkeptFiles?.()[0]?.copy?.folder ?? ""
     for (const file of ["__app__uploads/a.png", "__home__web__wiki.db/wiki.db"])
       expect(readFileSync(join(folder, file), "utf8")).toBe("one")
-    await until("the removal", () => !engine.command("ps", "--all").includes("wiki-1"))
+    expect(engine.command("ps", "--all")).not.toContain("wiki-1")
   })
 
   it("has the whole log of a container when it reports that it has exited at once", async () => {

@@ -35,7 +35,12 @@ export async function readLayer(
   }
   // One at a time, because an engine locks the container for each request.
   const files = new Map<string, FileFacts | undefined>()
-  for (const path of filesToInspect(layer)) files.set(path, await factsOf(path))
+  for (const path of filesToInspect(layer))
+    await factsOf(path).then(
+      (facts) => files.set(path, facts),
+      // A file that the engine cannot describe is judged by its name.
+      () => signal.throwIfAborted(),
+    )
   const unlinked: UnkeptFiles["paths"][number][] = []
   for (const { at: path } of links) {
     const kind = (await factsOf(path))?.kind

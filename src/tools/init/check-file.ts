@@ -74,6 +74,7 @@ function planOf(
       ? { scope: "server", because: "the file says so" }
       : undefined,
     data: run.data,
+    dataFiles: run.dataFiles,
     writable: run.writable,
     notes: [],
   }

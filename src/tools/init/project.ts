@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process"
-import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync } from "node:fs"
-import { join } from "node:path"
+import { closeSync, lstatSync, openSync, realpathSync, readdirSync, readFileSync, readSync, statSync } from "node:fs"
+import { join, relative } from "node:path"
 import { decodeText } from "../../core/model/decode-text.ts"
 
 /** The files of a project for detection; paths are relative to its folder. */
@@ -16,13 +16,17 @@ const maxFiles = 2_000
 const maxBytes = 1024 ** 2
 
 export function projectIn(folder: string): Project {
+  const files = keptByGit(folder)?.filter((path) => !isInstalled(path)) ?? filesBelow(folder)
   return {
-    files: keptByGit(folder)?.filter((path) => !isInstalled(path)) ?? filesBelow(folder),
+    files,
     isExecutable: (path) =>
       ((statSync(join(folder, path), { throwIfNoEntry: false })?.mode ?? 0) & 0o111) !== 0,
     read(path) {
       try {
         const file = join(folder, path)
+        // A committed link may lead to a developer's own secrets.
+        if (lstatSync(file).isSymbolicLink() && !files.includes(relative(realpathSync(folder), realpathSync(file))))
+          return undefined
         return statSync(file).size > maxBytes ? undefined : decodeText(readFileSync(file))
       } catch {
         return undefined

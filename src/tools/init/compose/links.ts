@@ -1,6 +1,7 @@
 // Finds the variables with which the application reaches a service, and replaces the address and the password in them.
 
 import { placeholder } from "../../../core/model/services.ts"
+import { isReservedVariable } from "../../../core/releases/job-variables.ts"
 import { type ConnectionPart, connectionParts } from "../../../preflight/throwaway/stand-ins.ts"
 import type { ServiceName } from "../../../services/engines.ts"
 import { variableNamed } from "../variables/catalog.ts"
@@ -40,7 +41,7 @@ export const hostsOf = ({ name, aliases }: ComposeService): readonly string[] =>
 
 export function linksTo(server: Server, variables: Variables): readonly Link[] {
   const { service, family, isMain } = server
-  const entries = Object.entries(variables)
+  const entries = Object.entries(variables).filter(([name]) => /^\w+$/.test(name) && !isReservedVariable(name))
   const addresses = entries.flatMap(([name, text]) => addressOf(server, name, text) ?? [])
   // DB_HOST shows that DB_PASSWORD belongs to the same server.
   const prefixes = addresses

@@ -27,7 +27,7 @@ export function placementOf(project: Project, dockerfile: Dockerfile, mount: Mou
   )
     return leftOut("an instance gets nothing from the server itself")
   if (!new RegExp(dataFolder).test(target))
-    return leftOut("a data folder has at most five names of letters, digits, dots, - and _")
+    return leftOut("a data folder has at most eight names of letters, digits, dots, - and _")
   const committed =
     kind === "bind"
       ? project.files.filter((file) => (source === "." || isWithin(file, [source])) && !isPlaceholder(file))

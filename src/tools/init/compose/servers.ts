@@ -41,6 +41,7 @@ export type Translated = {
 }
 
 const initFolder = "/docker-entrypoint-initdb.d"
+const maxVariables = 49
 const maxScript = 19_000
 const commands = { postgresql: "postgres", mysql: "mysqld", mariadb: "mariadbd", mongodb: "mongod" } as const
 
@@ -136,7 +137,7 @@ export function translateServer(service: ComposeService, surroundings: Surroundi
     : {
         claimed: [],
         leftOut: [
-          `${service.name}: the service and its volumes, because its port or its image is unknown; declare it under services`,
+          `${service.name}: the service and its volumes, because its port or its image is unknown, or it has too many variables; declare it under services`,
         ],
       }
 }
@@ -173,12 +174,13 @@ function imageServiceOf(
     : Number(links.find((link) => link.port)?.port) || usualPortOf(image) || service.ports[0]?.target
   if (!port || !new RegExp(imagePattern).test(image)) return undefined
   const given = Object.entries(service.environment).filter(
-    ([name, { text }]) => text !== "" && /^\w+$/.test(name),
+    ([name, { text }]) => text !== "" && /^(?!LD_)\w+$/.test(name),
   )
   // A shared env_file has the application's settings too.
   const own = engine
     ? given.filter(([name]) => /^(POSTGRES|PG|MYSQL|MARIADB|MONGO|REDIS|TZ|LANG)/.test(name))
     : given
+  if (own.length > maxVariables) return undefined
   const isSecret = (name: string, text: string): boolean =>
     isConfidential(name, text) && !/ALLOW|RANDOM/.test(name)
   const secrets = own.flatMap(([name, { text }]) => (isSecret(name, text) ? text : []))

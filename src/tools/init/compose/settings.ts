@@ -50,7 +50,7 @@ export function settingsOf(
     if (!/^[A-Za-z_]\w*$/.test(name))
       reasons.push([name, "Immunity passes only names of letters, digits and _"])
     else if ((isReservedVariable(name) && !/^(PATH|HOME)$/.test(name)) || (name === "HOST" && isLocal))
-      reasons.push([name, "Immunity sets that"])
+      reasons.push([name, "Immunity reserves that name"])
     else if (/^(COMPOSE|DOCKER)_/.test(name)) reasons.push([name, "that is a setting of Docker"])
     else if (
       kind === "hosts"

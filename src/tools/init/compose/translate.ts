@@ -89,7 +89,7 @@ const textsOf = (values: Readonly<Record<string, Value>>): Plan["env"] =>
   Object.fromEntries(Object.entries(values).map(([name, { text }]) => [name, text]))
 
 const withVolumes = ({ name, mounts }: ComposeService, because: string): string => {
-  const volumes = mounts.flatMap(({ kind, source, target }) => (kind === "tmpfs" ? [] : (source ?? target)))
+  const volumes = mounts.map(({ source, target }) => source ?? target)
   return `${name}: the service${volumes.length > 0 ? ` and its mounts of ${volumes.join(", ")}` : ""}, because ${because}`
 }
 
@@ -194,7 +194,7 @@ function withCommands(
         "only a profile starts it",
       !isMigration &&
         (isForDevelopment(command) ||
-          /test|seed|shell|console|lint|init|setup/i.test(name) ||
+          /test|seed|shell|console|lint|init|setup|flower/i.test(name) ||
           (restart === "no" && web.restart !== "no")) &&
         "it is a one-off or development command; start it with immunity run",
     ].find(Boolean)

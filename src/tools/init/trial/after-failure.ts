@@ -48,7 +48,7 @@ function explained(
   diagnosis: Diagnosis | undefined,
   { outcome, log, connections }: RunReport,
   plan: Plan,
-  { app, isIsolated, project }: Context,
+  { app, isIsolated, isConfined, project }: Context,
 ): string {
   // The log of an image's build names every file that it copies.
   const settings =
@@ -70,5 +70,5 @@ function explained(
     return `${problem}: ${diagnosis.line.replace(/\.$/, "")}. The trial found no variable that leads it to a disposable database; read the whole address from one, such as DATABASE_URL`
   // The trial has already set every variable that it could.
   const isSet = isUnreachable || diagnosis.cause?.kind === "missing-variable"
-  return `${problem}: ${isSet ? diagnosis.line : explanationOf(diagnosis, { app, isImage: isImage(plan) })}`
+  return `${problem}: ${isSet ? diagnosis.line : explanationOf(diagnosis, { app, isImage: isImage(plan), hasPrivateLayer: !isConfined || plan.writable?.includes("/") })}`
 }

@@ -42,7 +42,7 @@ export function conclude(
   const notes = [
     broken &&
       `${failureOf(broken)} in the trial, which has no network and no sign-in${reason?.isError ? `: ${reason.line}` : ""}`,
-    refused && `it runs, but it logged: ${explanationOf(refused, { app, isImage: isImage(plan) })}`,
+    refused && `it runs, but it logged: ${explanationOf(refused, { app, isImage: isImage(plan), hasPrivateLayer: plan.writable?.includes("/") })}`,
     shared &&
       `it writes ${shared} instead of using $TMPDIR, which counts as drift, so drift is only reported`,
     singleton &&

@@ -10,7 +10,6 @@ import { familyOf } from "../../../preflight/throwaway/declared-services.ts"
 import { type Launch, Runner } from "../../../preflight/throwaway/runner/runner.ts"
 import type { Throwaway } from "../../../preflight/throwaway/throwaway.ts"
 import { ThrowawayUnavailable } from "../../../preflight/throwaway/unavailable.ts"
-import { union } from "../plan.ts"
 import { changedFiles, hasSqliteFile } from "./changed-files.ts"
 import type { Coexistence, Failure, RunReport, RunRequest, Site, Write } from "./run-report.ts"
 import { isBroken } from "./run-report.ts"
@@ -161,7 +160,7 @@ async function healthOf(
 
 /** Top-level entries are named as well, so that none of their files is shared with another copy. */
 async function allWritable({ dir, digest, run }: RunRequest): Promise<RunPolicy> {
-  if (run.fromDockerfile) return { ...run, writable: union(run.writable, ["/"]) }
+  if (run.fromDockerfile) return { ...run, privateLayer: true }
   const manifest = await artifactFolder(join(dir, "artifacts")).manifest(digest)
   const folders = manifest.flatMap(({ path }) => /^([^/]+)\//.exec(path)?.[1] ?? [])
   const files = manifest

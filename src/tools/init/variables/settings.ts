@@ -92,7 +92,7 @@ export const expectedVariables = (catalog: Catalog): readonly string[] =>
       if (!isSetting(variable)) return false
       if (kind === "hosts" && variable.reads.some(({ fallback }) => fallback?.includes("*"))) return false
       // An account's password is often a switch that creates the account.
-      if (kind === "secret" && /ADMIN|SUPERUSER|PASS/i.test(variable.name)) return false
+      if (kind === "secret" && /ADMIN|SUPERUSER|PASS/i.test(variable.name)) return isCommitted
       if (kind === "secret" || kind === "hosts") return use !== "unknown" || documentedIn !== undefined
       if (kind === "address" && isOfProvider(variable, catalog)) return false
       if (kind === "address")

@@ -13,7 +13,8 @@ import { exit, Stop } from "../../lib/exit.ts"
 import { repositoryAt } from "../../lib/local-repository.ts"
 import { line } from "../../lib/terminal.ts"
 import { addInitCommand } from "../../tools/init/command.ts"
-import { conflictsWith, deployedApps } from "../../tools/init/deployed-apps.ts"
+import { deployedApps } from "../../tools/init/deployed-apps.ts"
+import { conflictsWith } from "./conflicts.ts"
 
 /** Commands that need no server. */
 export function addConfigCommands(program: Command): void {

@@ -1,7 +1,7 @@
 import { type Instruction, parseDockerfile, unquoted, variablesOf } from "../../lib/dockerfile.ts"
+import { isNamed, type Stage, stagesOf } from "../../lib/dockerfile-stages.ts"
 import { expand, imagesOf, unknown } from "./build-isolation.ts"
 
-type Stage = { readonly name: string | undefined; readonly instructions: readonly Instruction[] }
 type Choice = {
   readonly file: string
   readonly target: string | undefined
@@ -19,14 +19,11 @@ export function portableDockerfile(
   { file, target, args, secretIds = [] }: Choice,
 ): { readonly text: string; readonly target: string | undefined } {
   const instructions = parseDockerfile(text)
-  const starts = instructions.flatMap(({ keyword }, at) => (keyword === "FROM" ? at : []))
-  const stages = starts.map((at, i) => ({
-    name: instructions[at]?.words[2],
-    instructions: instructions.slice(at, starts[i + 1]),
-  }))
+  const stages = stagesOf(instructions)
+  const globals = instructions.filter(({ line }) => line < (stages[0]?.instructions[0]?.line ?? 0))
   const last = target === undefined ? stages.length - 1 : stages.findLastIndex(isNamed(target))
   if (target !== undefined && last < 0) throw new Error(missingStage(file, target, stages))
-  const used = usedStages(stages, last, globalArguments(instructions.slice(0, starts[0]), args))
+  const used = usedStages(stages, last, globalArguments(globals, args))
   const lines = text.split("\n")
   const endOf = (one: Instruction): number =>
     (instructions[instructions.indexOf(one) + 1]?.line ?? lines.length + 1) - 1
@@ -40,11 +37,6 @@ export function portableDockerfile(
     }
   return { text: lines.join("\n"), target: target === undefined ? undefined : stages[last]?.name }
 }
-
-const isNamed =
-  (name: string) =>
-  (stage: Stage): boolean =>
-    stage.name?.toLowerCase() === name.toLowerCase()
 
 function missingStage(file: string, target: string, stages: readonly Stage[]): string {
   const names = stages.flatMap(({ name }) => name ?? [])

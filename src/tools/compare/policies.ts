@@ -5,6 +5,7 @@ import { readPolicy } from "../../config/read-policy.ts"
 import { decodeText } from "../../core/model/decode-text.ts"
 import type { ExplorePolicy, Policy } from "../../core/model/policy.ts"
 import { declaredChanges } from "../../core/releases/intended-changes.ts"
+import { engineSocket } from "../../installation/local-providers.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { describeProject } from "../init/describe-project.ts"
 import { type Commit, fileAt } from "./commits.ts"
@@ -42,7 +43,8 @@ async function policyByTrial(): Promise<Policy> {
   process.stderr.write(
     `There is no ${fileName}, so a trial run finds out how to build and start the project.\n`,
   )
-  const { file, works, verdict } = await describeProject({ trial: true }, "assume")
+  const from = (await engineSocket()) === undefined ? "source" : undefined
+  const { file, works, verdict } = await describeProject({ trial: true, from }, "assume")
   if (works) return policyIn(file, fileName)
   throw new Stop(
     exit.undecided,

@@ -102,18 +102,9 @@ function planOf(
     ...Object.keys(run.env),
     ...(run.services ?? []).flatMap(({ variables }) => Object.keys(variables)),
   ]
-  const imageServices = (run.services ?? [])
-    .filter((service) => !familyOf(service))
-    .map(({ name, definition, variables }) => ({
-      ...definition,
-      name,
-      image: definition.image ?? "",
-      variables,
-    }))
   return {
     ...plan,
     services: [...declared, ...external],
-    imageServices,
     variables: union(expectedVariables(catalog), build.config).filter((name) => !set.includes(name)),
   }
 }

@@ -1,5 +1,5 @@
 import { existsSync, writeFileSync } from "node:fs"
-import type { Command } from "commander"
+import { type Command, Option } from "commander"
 import { findBrowser, installBrowser } from "../../browser/find-browser.ts"
 import { publishedSchema } from "../../config/published-schema.ts"
 import { exit, Stop } from "../../lib/exit.ts"
@@ -18,11 +18,18 @@ const schemaFile = ".immunity.schema.json"
 
 const enableBrowserCheck = `to check pages in a browser before each release, ${installBrowser}; then add "browser: { pages: [/] }" to immunity.yaml`
 
+const ofNewFile = "from service dockerfile database data app start test build trial services".split(" ")
+
 export function addInitCommand(program: Command): void {
   program
     .command("init")
     .description("Create immunity.yaml for the project in this folder, and check it in a trial run")
-    .option("--check", "try the existing immunity.yaml, and name the next thing that it lacks")
+    .addOption(
+      new Option(
+        "--check",
+        "try the existing immunity.yaml, and name the next thing that it lacks",
+      ).conflicts(ofNewFile),
+    )
     .option(
       "--from <file>",
       "the Compose file or Dockerfile to deploy (a.yml,b.yml merges two), or source for neither",
@@ -52,23 +59,6 @@ async function init(
   const print = (lines: readonly string[]): void => void process.stdout.write(`${safe(lines.join("\n"))}\n`)
   // Every local command declares this one, and should not wait for the code of the trial.
   if (options.check) {
-    const flags = [
-      "from",
-      "service",
-      "dockerfile",
-      "database",
-      "data",
-      "app",
-      "start",
-      "test",
-      "build",
-    ] as const
-    const flag = options.trial ? flags.find((name) => options[name] !== undefined) : "no-trial"
-    if (flag)
-      throw new Stop(
-        exit.usage,
-        `--check tries immunity.yaml as it is; remove --${flag}, and edit the file instead`,
-      )
     const checked = await (await import("./check-file.ts")).checkFile(options, exploration)
     print([
       ...checked.verdict,

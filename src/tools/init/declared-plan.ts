@@ -1,4 +1,3 @@
-import { exit, Stop } from "../../lib/exit.ts"
 import { serviceNames } from "../../services/engines.ts"
 import { applicationsOf, composeCandidates, repositoryNames } from "./compose/candidates.ts"
 import { type Resolver, readCompose } from "./compose/read.ts"
@@ -9,7 +8,7 @@ import { reservedByGit } from "./folders.ts"
 import { imagePlan, withImageFolders } from "./image-project.ts"
 import { isImage, isStatic, type Plan, union } from "./plan.ts"
 import { below, type Project } from "./project.ts"
-import type { Ask } from "./questions.ts"
+import { type Ask, refusal } from "./questions.ts"
 import { attributed, sourceOfValue } from "./sources.ts"
 import { catalogOf } from "./variables/catalog.ts"
 import { scopeOf, withConfiguration } from "./variables/configuration.ts"
@@ -54,48 +53,27 @@ export async function planOf(project: Project, circumstances: Circumstances): Pr
     isSettled: first === fromSource || (usable.length || production.length) <= 1,
     accepts: (value) => value.split(",").every((file) => project.files.includes(file)),
   })
-  if (start !== undefined && from !== fromSource)
-    throw new Stop(
-      exit.usage,
-      `nothing was written, because ${from} has its own command; remove --start or --from`,
-    )
+  if (start !== undefined && from !== fromSource) throw refusal(`${from} has its own command; remove --start`)
   if (/\.ya?ml$/.test(from)) {
     const compose = readCompose(project, from.split(","), resolve)
-    const refused = (because: string): Stop =>
-      new Stop(
-        exit.usage,
-        `nothing was written, because ${because}. To do without that file, use --from ${production[0]?.path ?? fromSource}`,
-      )
+    const refused = (because: string): Error =>
+      refusal(`${because}. To do without that file, use --from ${production[0]?.path ?? fromSource}`)
     if ("problem" in compose) throw refused(compose.problem.replace(/\.$/, ""))
     const applications = applicationsOf(project, compose, { dockerfiles, names })
     const plan = await translate(project, compose, applications, ask)
     if (!plan) throw refused(`no service of ${from} serves HTTP from this repository's code`)
     return withChosenFolders(plan, ask)
   }
-  const notes = [
-    ...unused,
-    ...(from === fromSource && declared[0] !== undefined
-      ? [
-          `${declared[0]} is not used${hasEngine ? "" : ", because no Docker or Podman socket was found"}; to deploy it, run immunity init --from ${declared[0]}`,
-        ]
-      : []),
-  ]
+  const because = hasEngine ? "" : ", because no Docker or Podman socket was found"
+  const skipped = declared.slice(0, from === fromSource ? 1 : 0)
+  const notes = [...unused, ...skipped.map((file) => `${file} is not used${because}; choose it with --from`)]
   const dockerfile = from === fromSource ? undefined : readDockerfile(project, from)
-  const plan = dockerfile
-    ? withProcfile(
-        below(project, dockerfile.context),
-        withImageFolders(project, dockerfile, imagePlan(project, dockerfile)),
-      )
-    : guess
+  const image = dockerfile && withImageFolders(project, dockerfile, imagePlan(project, dockerfile))
+  const plan = image ? withProcfile(below(project, dockerfile.context), image) : guess
   if (!plan) return undefined
-  const known = {
-    database: await databaseFor(project, plan, ask),
-    preset: Object.keys(dockerfile?.env ?? {}),
-  }
-  return withChosenFolders(
-    withConfiguration(project, { ...plan, notes: [...plan.notes, ...notes] }, known),
-    ask,
-  )
+  const [database, preset] = [await databaseFor(project, plan, ask), Object.keys(dockerfile?.env ?? {})]
+  const noted = { ...plan, notes: [...plan.notes, ...notes] }
+  return withChosenFolders(withConfiguration(project, noted, { database, preset }), ask)
 }
 
 /** Undefined if the project offers no choice. */
@@ -119,19 +97,10 @@ async function withChosenFolders(plan: Plan, ask: Ask): Promise<Plan> {
   const guessed = data.filter((folder) => sourceOfValue(plan, `data.${folder}`) === reservedByGit)
   const suggestion = guessed.join(",") || "none"
   const text = "Which other folders hold users' files, and must be kept?"
-  const answer = await ask({
-    flag: "data",
-    text,
-    options: [suggestion],
-    isOpen: true,
-    isSettled: guessed.length === 0,
-  })
+  const isSettled = guessed.length === 0
+  const answer = await ask({ flag: "data", text, options: [suggestion], isOpen: true, isSettled })
   if (answer === suggestion) return plan
-  const chosen = answer.split(",").map((folder) => folder.trim().replace(/^\.\/|\/$|^none$/g, ""))
+  const chosen = answer.split(",").flatMap((folder) => folder.trim().replace(/^\.\/|\/$|^none$/g, "") || [])
   const declared = data.filter((folder) => !guessed.includes(folder))
-  return attributed(
-    { ...plan, data: declared },
-    { ...plan, data: union(declared, chosen.filter(Boolean)) },
-    "your answer",
-  )
+  return attributed({ ...plan, data: declared }, { ...plan, data: union(declared, chosen) }, "your answer")
 }

@@ -1,5 +1,4 @@
 import type { AppSummary, AppView } from "../../api/contract/views.ts"
-import type { Policy } from "../../core/model/policy.ts"
 import { Client, serverUrl } from "../../lib/api-client.ts"
 
 /** The longest wait for a control plane, in milliseconds. */
@@ -21,46 +20,4 @@ async function read<T>(path: string): Promise<T> {
   const response = await fetch(`${server.url}${path}`, requestOptions)
   if (!response.ok) throw new Error(`${path}: ${response.status}`)
   return (await response.json()) as T
-}
-
-/**
- * Conflicts of a valid file with deployed applications: addresses in use, and regions that it no longer
- * names.
- */
-export function conflictsWith(policy: Policy, apps: readonly AppView[]): readonly string[] {
-  const own = apps.find(({ app }) => app === policy.app)
-  const left = (own?.regions ?? []).filter(
-    ({ name }) => !policy.regions.some((region) => region.name === name),
-  )
-  const taken = policy.regions.flatMap(({ name, listen }) =>
-    apps.flatMap(({ app, regions }) =>
-      regions.flatMap((other) =>
-        app !== policy.app && other.listen === listen && !listen.endsWith(":0")
-          ? [
-              `${name} listens on ${listen}, which ${other.name} of ${app} already uses; choose another address`,
-            ]
-          : [],
-      ),
-    ),
-  )
-  const named = policy.regions.flatMap(({ name, hosts = [] }) =>
-    apps.flatMap(({ app, regions }) =>
-      regions.flatMap((other) =>
-        hosts
-          .filter((host) => app !== policy.app && other.hosts?.includes(host))
-          .map(
-            (host) =>
-              `${name} has the host ${host}, which ${other.name} of ${app} already uses; choose another host`,
-          ),
-      ),
-    ),
-  )
-  return [
-    ...taken,
-    ...named,
-    ...left.map(
-      ({ name }) =>
-        `${name} runs and is not in this file: it keeps running until it is removed (immunity app remove ${policy.app} --region ${name} --reason WHY)`,
-    ),
-  ]
 }

@@ -3,7 +3,6 @@ import { findBrowser } from "../../browser/find-browser.ts"
 import { readPolicy } from "../../config/read-policy.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { engineSocket } from "../../installation/local-providers.ts"
-import { exit, Stop } from "../../lib/exit.ts"
 import { buildRootOf } from "./build-root.ts"
 import { installedCompose } from "./compose/read.ts"
 import { copiedData } from "./copied-data.ts"
@@ -14,7 +13,7 @@ import { packageProblem } from "./package-json.ts"
 import { pipelineFile } from "./pipeline-file.ts"
 import type { Plan } from "./plan.ts"
 import { git, type Project, projectIn } from "./project.ts"
-import { type Flag, Questions } from "./questions.ts"
+import { type Flag, Questions, refusal } from "./questions.ts"
 import { engineFor } from "./service-engine.ts"
 import { type Choice, chooseByTrial } from "./trial/choice.ts"
 import type { TrialOptions } from "./trial/trial.ts"
@@ -49,10 +48,7 @@ export async function describeProject(
   const own = projectIn(".")
   const problem = packageProblem(own)
   if (problem !== undefined)
-    throw new Stop(
-      exit.usage,
-      `nothing was written, because package.json is not valid JSON: ${problem}. Correct it and run immunity init again`,
-    )
+    throw refusal(`package.json is not valid JSON: ${problem}. Correct it and run immunity init again`)
   const { project = own, root, folder } = buildRootOf(process.cwd()) ?? {}
   const app = options.app ?? nameOf(own)
   const settings = {
@@ -95,27 +91,12 @@ export async function describeProject(
   questions.refuseUnusedFlags(declared?.by || fromSource)
   const plan = withFlags(declared ? { ...declared, root } : withoutGuess(own), options)
   const invalid = policyOf(plan)
-  if (typeof invalid === "string")
-    throw new Stop(exit.usage, `nothing was written, because the file would be invalid: ${invalid}`)
-  const trial = {
-    app,
-    folder: resolve(root ?? "."),
-    project,
-    policyOf,
-    engine,
-    isIsolated: !options.trialNetwork,
-    exploration,
-  }
+  if (typeof invalid === "string") throw refusal(`the file would be invalid: ${invalid}`)
+  const isIsolated = !options.trialNetwork
+  const trial = { app, folder: resolve(root ?? "."), project, policyOf, engine, isIsolated, exploration }
   const choice = declared && options.trial ? await chooseByTrial(plan, trial) : { plan, verdict: [] }
-  return {
-    ...choice,
-    app,
-    own,
-    project,
-    file: fileOf(choice.plan),
-    port: settings.ports[1],
-    choices: questions.choices,
-  }
+  const [file, { choices }] = [fileOf(choice.plan), questions]
+  return { ...choice, app, own, project, file, choices, port: settings.ports[1] }
 }
 
 function withFlags(plan: Plan, { build, services }: InitOptions): Plan {

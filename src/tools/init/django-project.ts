@@ -51,14 +51,6 @@ export function withDjango(project: Project, plan: Plan): Plan {
     notes: [...plan.notes, ...notesOn(settings, database, media)],
     doubts: [
       ...(plan.doubts ?? []),
-      ...(/whitenoise|servestatic|storages\.|heroku/i.test(settings)
-        ? []
-        : [
-            "gunicorn does not serve static files, including the admin's; add WhiteNoise and STATIC_ROOT, and run collectstatic in build.command",
-          ]),
-      ...(database === undefined && settings.includes("sqlite")
-        ? ["the SQLite file was not found in the settings; if it is used, add its folder to run.data"]
-        : []),
       ...(/^DEBUG\s*=\s*True/m.test(settings)
         ? ["DEBUG is True; turn it off and set ALLOWED_HOSTS before the site is public"]
         : []),
@@ -88,20 +80,15 @@ function allowedHost(settings: string): string | undefined {
   return /\*|127\.0\.0\.1/.test(list) ? undefined : /["']\.?([\w.-]+)["']/.exec(list)?.[1]
 }
 
-function notesOn(
+const notesOn = (
   settings: string,
   database: string | undefined,
   media: string | undefined,
-): readonly string[] {
-  const notes: readonly (readonly [applies: boolean, note: string])[] = [
-    [
-      database !== undefined,
+): readonly string[] =>
+  [
+    database !== undefined &&
       `${database} is linked into the data folder ${databaseFolder}; each region starts with an empty database`,
-    ],
-    [
-      media === undefined && settings.includes("MEDIA_ROOT"),
+    media === undefined &&
+      settings.includes("MEDIA_ROOT") &&
       "add the folder of MEDIA_ROOT to run.data to keep uploads",
-    ],
-  ]
-  return notes.flatMap(([applies, note]) => (applies ? [note] : []))
-}
+  ].filter((note) => note !== false)

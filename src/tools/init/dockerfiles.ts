@@ -1,5 +1,6 @@
 import { posix } from "node:path"
-import { type Instruction, parseDockerfile, unquoted, variablesOf } from "../../lib/dockerfile.ts"
+import { type Instruction, parseDockerfile, unquoted } from "../../lib/dockerfile.ts"
+import { isNamed, type StageSettings, settingsOfStage, stagesOf } from "../../lib/dockerfile-stages.ts"
 import { isWithin } from "../../lib/file-trees.ts"
 import type { Project } from "./project.ts"
 import { wordsText } from "./shell-text.ts"
@@ -7,25 +8,17 @@ import { isTest } from "./source.ts"
 import { serverName } from "./subfolders.ts"
 
 /** What a Dockerfile declares about the image of one stage. Paths on this machine are relative to the root. */
-export type Dockerfile = {
+export type Dockerfile = Omit<StageSettings, "entrypoint" | "command"> & {
   readonly path: string
   readonly context: string
   /** Absent: the last stage. */
   readonly target: string | undefined
-  /** The image that the stage derives from. */
-  readonly base: string
   /** The sources of COPY and ADD that the repository has, and those that it lacks. */
   readonly copied: readonly string[]
   readonly missing: readonly string[]
   /** As shell text. */
   readonly entrypoint: string | undefined
   readonly command: string | undefined
-  readonly workingFolder: string
-  readonly env: Readonly<Record<string, string>>
-  readonly exposesPort: boolean
-  /** Absolute paths that VOLUME names, and those that it creates or sets a variable to. */
-  readonly volumes: readonly string[]
-  readonly folders: readonly string[]
 }
 
 const fileName =
@@ -83,82 +76,26 @@ export function readDockerfile(project: Project, path: string, choice: Choice = 
   const text = project.read(path) ?? ""
   const instructions = parseDockerfile(text)
   const stages = stagesOf(instructions)
-  const last = stages.at(-1)
-  const production = forDevelopment.test(last?.name ?? "")
-    ? (stages.findLast(({ name }) => /prod|release|runner|runtime|final/i.test(name ?? "")) ?? last)
-    : last
-  const stage =
-    stages.find(({ name }) => name !== undefined && name === choice.target?.toLowerCase()) ?? production
-  const chain = chainOf(stage, stages)
-  const own = chain.flatMap((one) => one.instructions)
-  const values = new Map<string, string>()
-  const expanded = (word: string): string =>
-    unquoted(word).replaceAll(/\$\{?(\w+)\}?/g, (whole, name: string) => values.get(name) ?? whole)
-  for (const [name, value] of instructions.flatMap(variablesOf))
-    if (value !== undefined) values.set(name, expanded(value))
-  const all = (keyword: string): readonly Instruction[] => own.filter((one) => one.keyword === keyword)
-  const workingFolder = posix.resolve(
-    "/",
-    ...all("WORKDIR").map(({ words: [folder = ""] }) => expanded(folder)),
-  )
-  const lines = text.split(/\r?\n/)
-  const commandOf = ({ line, words }: Instruction): string | undefined =>
-    (/^\s*\w+\s*\[/.test(lines[line - 1] ?? "") ? wordsText(words) : words.join(" ")) || undefined
-  const [entrypoint, command] = ["ENTRYPOINT", "CMD"].map((keyword) => all(keyword).map(commandOf).at(-1))
-  const env = Object.fromEntries(
-    all("ENV")
-      .flatMap(variablesOf)
-      .map(([name, value = ""]) => [name, expanded(value)]),
-  )
-  const created = all("RUN").flatMap(({ words }) =>
-    [...words.join(" ").matchAll(/\bmkdir ([^&;|]+)/g)].flatMap(([, list = ""]) => list.trim().split(/\s+/)),
-  )
-  const named = Object.entries(env).flatMap(([name, value]) =>
-    /(DIR|PATH|FOLDER|ROOT)$/.test(name) ? value : [],
-  )
-  const absolute = (paths: readonly string[]): readonly string[] =>
-    paths.map((one) => posix.resolve(workingFolder, expanded(one))).filter((one) => !/[$:{*]/.test(one))
+  const last = stages.length - 1
+  const named = stages.findLastIndex(isNamed(choice.target ?? ""))
+  const production = stages.findLastIndex(({ name = "" }) => /prod|release|runner|runtime|final/i.test(name))
+  const at =
+    named >= 0 ? named : forDevelopment.test(stages[last]?.name ?? "") && production >= 0 ? production : last
+  const settings = settingsOfStage(instructions, at)
+  const commandOf = (one: Instruction | undefined): string | undefined =>
+    (one &&
+      (/^\s*\w+\s*\[/.test(text.split("\n")[one.line - 1] ?? "")
+        ? wordsText(one.words)
+        : one.words.join(" "))) ||
+    undefined
   return {
-    path,
+    ...settings,
     ...sourcesOf(project, path, instructions, choice.context),
-    target: stage === last ? undefined : stage?.name,
-    base: expanded(chain[0]?.from ?? ""),
-    entrypoint,
-    command,
-    workingFolder,
-    env,
-    exposesPort: all("EXPOSE").length > 0,
-    volumes: absolute(all("VOLUME").flatMap(({ words }) => words)),
-    folders: absolute([...created, ...named]),
+    path,
+    target: at === last ? undefined : stages[at]?.name,
+    entrypoint: commandOf(settings.entrypoint),
+    command: commandOf(settings.command),
   }
-}
-
-type Stage = {
-  readonly from: string
-  readonly name: string | undefined
-  readonly instructions: Instruction[]
-}
-
-function stagesOf(instructions: readonly Instruction[]): readonly Stage[] {
-  const stages: Stage[] = []
-  for (const one of instructions)
-    if (one.keyword === "FROM")
-      stages.push({ from: one.words[0] ?? "", name: one.words[2]?.toLowerCase(), instructions: [] })
-    else stages.at(-1)?.instructions.push(one)
-  return stages
-}
-
-/** A stage, preceded by those that it derives from. */
-function chainOf(stage: Stage | undefined, stages: readonly Stage[]): readonly Stage[] {
-  if (!stage) return []
-  const earlier = stages.slice(0, stages.indexOf(stage))
-  return [
-    ...chainOf(
-      earlier.find(({ name }) => name === stage.from.toLowerCase()),
-      earlier,
-    ),
-    stage,
-  ]
 }
 
 function sourcesOf(

@@ -1,5 +1,14 @@
 import { execFileSync } from "node:child_process"
-import { closeSync, lstatSync, openSync, realpathSync, readdirSync, readFileSync, readSync, statSync } from "node:fs"
+import {
+  closeSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readSync,
+  realpathSync,
+  statSync,
+} from "node:fs"
 import { join, relative } from "node:path"
 import { decodeText } from "../../core/model/decode-text.ts"
 
@@ -25,7 +34,10 @@ export function projectIn(folder: string): Project {
       try {
         const file = join(folder, path)
         // A committed link may lead to a developer's own secrets.
-        if (lstatSync(file).isSymbolicLink() && !files.includes(relative(realpathSync(folder), realpathSync(file))))
+        if (
+          lstatSync(file).isSymbolicLink() &&
+          !files.includes(relative(realpathSync(folder), realpathSync(file)))
+        )
           return undefined
         return statSync(file).size > maxBytes ? undefined : decodeText(readFileSync(file))
       } catch {

@@ -18,6 +18,9 @@ export type Question = {
 
 export type Ask = (question: Question) => Promise<string>
 
+export const refusal = (because: string): Stop =>
+  new Stop(exit.usage, `nothing was written, because ${because}`)
+
 const maxShown = 6
 
 /** Each answer comes from its flag, or else from the terminal, or else is the best guess. */
@@ -38,10 +41,7 @@ export class Questions {
     const [given, [best, ...others]] = [this.#flags[flag], options]
     if (given !== undefined) {
       if (isOpen || options.includes(given) || accepts?.(given)) return given
-      throw new Stop(
-        exit.usage,
-        `nothing was written, because --${flag} ${JSON.stringify(given)} is not possible here; use ${options.join(" or ")}`,
-      )
+      throw refusal(`--${flag} ${JSON.stringify(given)} is not possible here; use ${options.join(" or ")}`)
     }
     if (isSettled || (others.length === 0 && !isOpen)) return best
     if (!this.#hasTerminal) {
@@ -66,10 +66,7 @@ export class Questions {
     const flags = ["service", "dockerfile", "database"] as const
     const unused = flags.find((flag) => this.#flags[flag] !== undefined && !this.#used.has(flag))
     if (unused)
-      throw new Stop(
-        exit.usage,
-        `nothing was written, because --${unused} does not apply to ${source}; remove it, or choose another file with --from`,
-      )
+      throw refusal(`--${unused} does not apply to ${source}; remove it, or choose another file with --from`)
   }
 }
 

@@ -83,7 +83,7 @@ const phpServer = {
 }
 
 /** Java ignores TMPDIR, and files in /tmp count as drift. */
-export const javaTemporaryFolder = {
+const javaTemporaryFolder = {
   JAVA_TOOL_OPTIONS: '"-Djava.io.tmpdir=$TMPDIR $JAVA_TOOL_OPTIONS"',
 } as const
 
@@ -106,18 +106,16 @@ const withComposerIfNeeded = (plan: Plan, project: Project): Plan =>
     ? plan
     : { ...plan, build: undefined }
 
-/** With TypeScript files outside of src, the compiler keeps the folder's name. The trial finds other places. */
+/** The project's own script knows where the compiler puts the entry file. */
 function withNestOutput(plan: Plan, project: Project): Plan {
   const { scripts = {} } = readPackage(project) ?? {}
-  const declared = /\bnode (?:\.\/)?(dist\/[\w./-]+)$/.exec(scripts["start:prod"] ?? "")?.[1]
-  return {
-    ...plan,
-    start: plan.start === "node dist/main.js" && declared ? `node ${declared}` : plan.start,
-    build:
-      "build" in scripts
-        ? plan.build
-        : [...(withInstall(plan, { omitsDev: false }).build ?? []), { run: "npx --no-install nest build" }],
-  }
+  const start =
+    plan.start === "node dist/main.js" && "start:prod" in scripts ? "npm run start:prod" : plan.start
+  const build = [
+    ...(withInstall(plan, { omitsDev: false }).build ?? []),
+    { run: "npx --no-install nest build" },
+  ]
+  return { ...plan, start, build: "build" in scripts ? plan.build : build }
 }
 
 /** Without a worker, jobs such as sending mail are stored but never run. A Procfile's process types replace this. */

@@ -41,7 +41,9 @@ export const hostsOf = ({ name, aliases }: ComposeService): readonly string[] =>
 
 export function linksTo(server: Server, variables: Variables): readonly Link[] {
   const { service, family, isMain } = server
-  const entries = Object.entries(variables).filter(([name]) => /^\w+$/.test(name) && !isReservedVariable(name))
+  const entries = Object.entries(variables).filter(
+    ([name]) => /^\w+$/.test(name) && !isReservedVariable(name),
+  )
   const addresses = entries.flatMap(([name, text]) => addressOf(server, name, text) ?? [])
   // DB_HOST shows that DB_PASSWORD belongs to the same server.
   const prefixes = addresses

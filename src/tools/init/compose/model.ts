@@ -66,3 +66,6 @@ export type Compose = {
   /** Top-level keys other than services, volumes, version, name, include and x-*. */
   readonly otherKeys: readonly string[]
 }
+
+export const textsOf = (values: Readonly<Record<string, Value>>): Readonly<Record<string, string>> =>
+  Object.fromEntries(Object.entries(values).map(([name, { text }]) => [name, text]))

@@ -3,21 +3,63 @@
 import { posix } from "node:path"
 import { folderByName } from "../../../agent/diagnosis/folder-kinds.ts"
 import { dataFolder } from "../../../core/model/data-folder.ts"
+import { shellQuoted } from "../../../core/model/shell.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
 import type { Dockerfile } from "../dockerfiles.ts"
 import { isPlaceholder } from "../folders.ts"
+import { imageOf, type Plan, type Step, union } from "../plan.ts"
 import type { Project } from "../project.ts"
+import { pathText } from "../shell-text.ts"
 import { isSource } from "../source.ts"
 import { databaseName } from "../trial/run-report.ts"
 import { envFile } from "../variables/catalog.ts"
-import type { Mount } from "./model.ts"
+import { withLeftOut } from "./left-out.ts"
+import type { ComposeService, Mount } from "./model.ts"
 
 /** `copied`: committed settings, which become part of the image. */
-export type Placement =
+type Placement =
   | { readonly kind: "data" | "file" | "writable" | "copied" }
   | { readonly kind: "left-out"; readonly because: string }
 
-export function placementOf(project: Project, dockerfile: Dockerfile, mount: Mount): Placement {
+export function withMounts(
+  plan: Plan,
+  project: Project,
+  dockerfile: Dockerfile,
+  services: readonly ComposeService[],
+): Plan {
+  const placed = services.flatMap(({ name, mounts }) =>
+    mounts.map((given) => {
+      const mount = { ...given, target: posix.resolve(dockerfile.workingFolder, given.target) }
+      return { name, ...mount, placement: placementOf(project, dockerfile, mount) }
+    }),
+  )
+  const targets = (kind: string): readonly string[] =>
+    union(placed.flatMap(({ placement, target }) => (placement.kind === kind ? target : [])))
+  const file = pathText(posix.join(dockerfile.context, imageOf(plan)?.dockerfile ?? ""))
+  const copies = union(
+    placed.flatMap(({ placement, source = "", target }) =>
+      placement.kind === "copied"
+        ? `COPY ${JSON.stringify([posix.relative(dockerfile.context, source), target])}`
+        : [],
+    ),
+  ).map((line): Step => ({ run: `printf '\\n%s\\n' ${shellQuoted(line)} >>${file}` }))
+  return withLeftOut(
+    {
+      ...plan,
+      data: targets("data"),
+      dataFiles: targets("file"),
+      writable: targets("writable").filter((one) => !targets("data").includes(one)),
+      afterBuild: [...(plan.afterBuild ?? []), ...copies],
+    },
+    placed.flatMap(({ name, source, target, placement }) =>
+      placement.kind === "left-out"
+        ? `${name}: the mount${source === undefined ? "" : ` of ${source}`} at ${target}, because ${placement.because}`
+        : [],
+    ),
+  )
+}
+
+function placementOf(project: Project, dockerfile: Dockerfile, mount: Mount): Placement {
   const { kind, source = "", target, isReadOnly } = mount
   const leftOut = (because: string): Placement => ({ kind: "left-out", because })
   const name = posix.basename(target)

@@ -18,6 +18,7 @@ import { postgresqlVariables, serviceUse } from "../variables/connections.ts"
 import { whyUnusable } from "../variables/declarations.ts"
 import { isConfidential } from "../variables/settings.ts"
 import { engineOf, nameOfImage, usualPortOf } from "./known-images.ts"
+import { leftOutParts } from "./left-out.ts"
 import { type Link, linksTo } from "./links.ts"
 import type { ComposeService, Mount } from "./model.ts"
 
@@ -60,8 +61,8 @@ export function translateServer(service: ComposeService, surroundings: Surroundi
   const links = linksTo({ service, family, isMain }, variables)
   const claimed = links.map(({ name }) => name)
   const asImage = imageServiceOf(project, service, image, links)
-  const unused = (keys: readonly string[], because: string): readonly string[] =>
-    keys.length > 0 ? [`${service.name}: ${keys.join(", ")}, because ${because}`] : []
+  const unused = (parts: readonly string[], because: string): readonly string[] =>
+    leftOutParts(service.name, parts, because)
   const scripts = service.mounts.filter(({ target }) => isWithin(target, [initFolder]))
   const { tag } = splitImage(image)
   const version = /^(?:pg)?(\d+(?:\.\d+)?)/.exec(tag)?.[1]

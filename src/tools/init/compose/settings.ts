@@ -1,6 +1,7 @@
 // Divides the variables of a Compose file between immunity.yaml and the configuration.
 
 import { isReservedVariable } from "../../../core/releases/job-variables.ts"
+import type { Plan } from "../plan.ts"
 import { type Catalog, variableNamed } from "../variables/catalog.ts"
 import {
   isConfidential,
@@ -11,11 +12,12 @@ import {
   ownAddress,
   placeholder,
 } from "../variables/settings.ts"
+import { leftOutParts, withLeftOut } from "./left-out.ts"
 import type { ComposeService, Value } from "./model.ts"
 
 type Variables = Readonly<Record<string, string>>
 
-export type Settings = {
+type Settings = {
   readonly env: Variables
   readonly sources: Variables
   /** The variables that the configuration must set, with their declared values. */
@@ -25,8 +27,76 @@ export type Settings = {
   readonly leftOut: readonly string[]
 }
 
-/** `absent`: the host names of services that are left out. */
-export function settingsOf(
+/** `absent`: the host names of the services that are left out. */
+export function withSettings(
+  plan: Plan,
+  web: ComposeService,
+  values: Readonly<Record<string, Value>>,
+  catalog: Catalog,
+  absent: readonly string[],
+): Plan {
+  const { PORT, ...others } = values
+  const run = settingsOf(others, web, catalog, absent)
+  const ofBuild = `${web.name}: build.args`
+  const build = settingsOf(web.build?.args ?? {}, { ...web, name: ofBuild }, catalog, absent)
+  const { port, health } = addressOf(web, PORT?.text)
+  const prefixed = (key: string, sources: Variables): Variables =>
+    Object.fromEntries(Object.entries(sources).map(([name, file]) => [`${key}.${name}`, file]))
+  const files = web.envFiles.flatMap(({ path, readFrom }) =>
+    readFrom === undefined ? `env_file ${path}` : [],
+  )
+  const configured: Plan = {
+    ...plan,
+    env: { ...(port && { PORT: port }), ...run.env },
+    buildEnv: build.env,
+    sources: { ...plan.sources, ...prefixed("env", run.sources), ...prefixed("buildEnv", build.sources) },
+    variables: Object.keys(run.examples),
+    examples: run.examples,
+    guessedVariables: run.optional,
+    health,
+  }
+  return withLeftOut(configured, [
+    ...run.leftOut,
+    ...build.leftOut,
+    ...leftOutParts(
+      web.name,
+      files,
+      "neither it nor an example is committed; add what you need to production.env",
+    ),
+    ...leftOutParts(
+      ofBuild,
+      Object.keys(build.examples),
+      "one image serves every region, and must hold no secret",
+    ),
+    ...leftOutParts(
+      web.name,
+      web.healthTest && !health ? ["healthcheck"] : [],
+      "it requests no page; the image's own check applies",
+    ),
+  ])
+}
+
+/** The port for traffic, and the path that the health check requests there. `variable`: the value of PORT. */
+function addressOf(
+  { ports, healthTest = [] }: ComposeService,
+  variable: string | undefined,
+): Readonly<Record<"port" | "health", string | undefined>> {
+  const test = healthTest.join(" ")
+  const [url, probed, path = "/"] =
+    /(?:localhost|127\.0\.0\.1|0\.0\.0\.0)(?::(\d+)|:\$\{?\w+\}?)?(\/[\w./-]*)?/.exec(test) ?? []
+  // These are the ports of SSH, TLS and debuggers.
+  const targets = ports
+    .map(({ target }) => String(target))
+    .filter((port) => !/^(22|443|9229|5678|5005)$/.test(port))
+  const port =
+    [probed, variable].find((one) => one && targets.includes(one)) ??
+    targets[0] ??
+    [variable, probed].find((one) => /^[1-9]\d{1,4}$/.test(one ?? ""))
+  const isPage = url !== undefined && /curl|wget|http/.test(test) && (probed ?? port) === port
+  return { port, health: isPage ? path : undefined }
+}
+
+function settingsOf(
   values: Readonly<Record<string, Value>>,
   { name: service, ports }: ComposeService,
   catalog: Catalog,

@@ -30,7 +30,10 @@ const withoutIsolation =
 export async function chooseByTrial(first: Plan, options: Omit<TrialOptions, "report">): Promise<Choice> {
   const report = (progress: string): void => void process.stderr.write(`${safe(progress)}\n`)
   const untried = (because: string): Choice => ({ plan: first, verdict: [notTried(because)] })
-  if (isImage(first) && options.engine === undefined) return untried("no Docker or Podman socket was found")
+  if (isImage(first) && options.engine === undefined)
+    return untried(
+      "no Docker or Podman socket was found; without one, delete the file and run immunity init --from source",
+    )
   const namespaces = options.isIsolated && !isImage(first) ? findNamespaces() : {}
   if ("missing" in namespaces) return untried(`${namespaces.missing}. ${withoutIsolation}`)
   report(notice)

@@ -2,11 +2,10 @@ import { causesIn, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf } from "../../../agent/diagnosis/remedy.ts"
 import { copiedData } from "../copied-data.ts"
 import { isImage, type Plan } from "../plan.ts"
-import { javaTemporaryFolder } from "../stacks.ts"
 import { singleWriterFile } from "./place-writes.ts"
 import { failureOf } from "./problems.ts"
 import { type Coexistence, isBroken, type RunReport, type Site } from "./run-report.ts"
-import { type Context, retry, type Step, stopped } from "./trial-state.ts"
+import { type Context, type Step, stopped } from "./trial-state.ts"
 
 /** The result of a read-only run that has served, and of the instances that followed it. */
 export function conclude(
@@ -28,12 +27,6 @@ export function conclude(
     const problem = `it runs once, but a new instance fails on the data that the first one left: ${diagnose(restartFailed)?.line ?? "no output"}`
     return stopped(plan, problem, restartFailed)
   }
-  const isJava = typeof plan.start === "string" && /\bjava\b/.test(plan.start)
-  if (shared !== undefined && isJava && plan.exports?.JAVA_TOOL_OPTIONS === undefined)
-    return retry({
-      plan: { ...plan, exports: { ...plan.exports, ...javaTemporaryFolder } },
-      because: `it writes ${shared}`,
-    })
   const singleton = (coexistence && singletonOf(coexistence)) ?? plan.singleton
   const missing = site?.pages.slice(1).find(({ status }) => status === 404)
   const refused = causesIn(log).find(({ cause }) => cause?.kind === "read-only")
@@ -42,7 +35,8 @@ export function conclude(
   const notes = [
     broken &&
       `${failureOf(broken)} in the trial, which has no network and no sign-in${reason?.isError ? `: ${reason.line}` : ""}`,
-    refused && `it runs, but it logged: ${explanationOf(refused, { app, isImage: isImage(plan), hasPrivateLayer: plan.writable?.includes("/") })}`,
+    refused &&
+      `it runs, but it logged: ${explanationOf(refused, { app, isImage: isImage(plan), hasPrivateLayer: plan.writable?.includes("/") })}`,
     shared &&
       `it writes ${shared} instead of using $TMPDIR, which counts as drift, so drift is only reported`,
     singleton &&

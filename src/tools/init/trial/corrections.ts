@@ -3,17 +3,11 @@ import type { Cause } from "../../../agent/diagnosis/diagnose.ts"
 import { shellPath } from "../../../core/model/shell.ts"
 import { isReservedVariable } from "../../../core/releases/job-variables.ts"
 import { installsOf, isImage, type Plan, union, variablesToSet, withInstall } from "../plan.ts"
+import { hostVariable } from "../shell-text.ts"
 import { sourceOf } from "../source.ts"
 import { variableNamed } from "../variables/catalog.ts"
 import { connectionOf, namesFile } from "../variables/connections.ts"
-import {
-  furtherVariables,
-  isDevelopmentFlag,
-  isExample,
-  isModeVariable,
-  offValues,
-  overriddenDefaults,
-} from "../variables/settings.ts"
+import { furtherVariables, isDevelopmentFlag, isModeVariable, offValues } from "../variables/settings.ts"
 import { isUsed, mainService, sqlService, withService } from "./connections.ts"
 import type { RunReport } from "./run-report.ts"
 import type { Context, Correction } from "./trial-state.ts"
@@ -39,7 +33,7 @@ export const correctionOf = (failed: Failed): Correction | undefined =>
     refusedWrite,
     guessedVariables,
     otherRelease,
-  ].reduce<Correction | undefined>((plan, rule) => plan ?? rule(failed), undefined)
+  ].reduce<Correction | undefined>((found, rule) => found ?? rule(failed), undefined)
 
 const withBuildEnv = (plan: Plan, env: Plan["env"]): Plan => ({
   ...plan,
@@ -47,39 +41,23 @@ const withBuildEnv = (plan: Plan, env: Plan["env"]): Plan => ({
 })
 
 /** Refusals of package managers and bundlers that a setting lifts. */
-const refusals: readonly (readonly [message: RegExp, because: string, change: (plan: Plan) => Plan])[] = [
-  [
-    /ERESOLVE (could not|unable)/,
-    "its packages disagree about their peers",
-    (plan) => withBuildEnv(plan, { NPM_CONFIG_LEGACY_PEER_DEPS: "true" }),
-  ],
-  [
-    /npm (error|ERR!) (Clean install a project|`npm ci` can only)|lockfile needs to be updated|ERR_PNPM_OUTDATED_LOCKFILE|lockfile would have been modified/,
-    "its lock file is out of date",
-    (plan) => ({
-      ...withInstall(plan, { isLocked: false }),
-      notes: union(plan.notes, [
-        "the lock file does not match package.json, so builds may install other versions; install the packages and commit the lock file",
-      ]),
-    }),
-  ],
-  [
-    /ERR_OSSL_EVP_UNSUPPORTED|digital envelope routines::unsupported/,
-    "its bundler needs an old hash function",
-    (plan) => withBuildEnv(plan, { NODE_OPTIONS: "--openssl-legacy-provider" }),
-  ],
-  [
-    /Treating warnings as errors because process\.env\.CI/,
-    "its build rejects warnings in CI",
-    (plan) => withBuildEnv(plan, { CI: "false" }),
-  ],
+const refusals: readonly (readonly [message: RegExp, because: string, name: string, value: string])[] = [
+  [/ERESOLVE (could not|unable)/, "its packages disagree about peers", "NPM_CONFIG_LEGACY_PEER_DEPS", "true"],
+  [/ERR_OSSL_EVP_UNSUPPORTED/, "its bundler needs an old hash", "NODE_OPTIONS", "--openssl-legacy-provider"],
+  [/Treating warnings as errors because process\.env\.CI/, "its build rejects warnings in CI", "CI", "false"],
 ]
+const staleLock =
+  /npm (error|ERR!) (Clean install a project|`npm ci` can only)|lockfile needs to be updated|ERR_PNPM_OUTDATED_LOCKFILE|lockfile would have been modified/
 
-const toolSetting: Rule = ({ plan, outcome, log }) =>
-  refusals
-    .filter(([message]) => outcome.kind === "build-failed" && !isImage(plan) && message.test(log))
-    .map(([, because, change]) => ({ plan: change(plan), because }))
-    .find((changed) => JSON.stringify(changed.plan) !== JSON.stringify(plan))
+const toolSetting: Rule = ({ plan, outcome, log }) => {
+  if (outcome.kind !== "build-failed" || isImage(plan)) return undefined
+  const [, because = "its lock file does not match package.json", name, value = ""] =
+    refusals.find(([message, , key]) => message.test(log) && plan.buildEnv?.[key] === undefined) ?? []
+  if (name !== undefined) return { plan: withBuildEnv(plan, { [name]: value }), because }
+  if (!staleLock.test(log) || !installsOf(plan).some(({ isLocked }) => isLocked)) return undefined
+  const notes = [...plan.notes, `${because}, so builds may install other versions; update and commit it`]
+  return { plan: { ...withInstall(plan, { isLocked: false }), notes }, because }
+}
 
 function withVariable(plan: Plan, name: string, { catalog }: Failed): Plan {
   if (name in plan.env && plan.leftOut) return plan
@@ -88,20 +66,14 @@ function withVariable(plan: Plan, name: string, { catalog }: Failed): Plan {
     return { ...plan, guessedVariables: plan.guessedVariables?.filter((other) => other !== name) }
   const variable = variableNamed(catalog, name)
   if (isModeVariable(name) && !connectionOf(variable)) {
-    const value =
-      plan.env[name] ??
-      (isDevelopmentFlag(name)
-        ? (offValues(variable)[0] ?? "")
-        : name.endsWith("HOST")
-          ? "127.0.0.1"
-          : "production")
-    if (isImage(plan) && /PORT$|HOST$/.test(name)) return plan
-    return name.endsWith("PORT")
-      ? { ...plan, exports: { ...plan.exports, [name]: "$PORT" } }
-      : withBuildEnv(
-          { ...plan, env: { ...plan.env, [name]: value } },
-          plan.buildLoadsSettings ? { [name]: value } : {},
-        )
+    if (/PORT$|HOST$/.test(name)) {
+      const exports = { ...plan.exports, [name]: name.endsWith("PORT") ? "$PORT" : hostVariable }
+      return isImage(plan) ? plan : { ...plan, exports }
+    }
+    const setting = {
+      [name]: plan.env[name] ?? (isDevelopmentFlag(name) ? (offValues(variable)[0] ?? "") : "production"),
+    }
+    return withBuildEnv({ ...plan, env: { ...plan.env, ...setting } }, plan.buildLoadsSettings ? setting : {})
   }
   // The services of a Compose file are known, so no other is added.
   const isClosed =
@@ -147,13 +119,8 @@ const namedVariables: Rule = (failed) => {
   const listed = catalog.filter(
     ({ name, use }) => words.has(name) && use !== "none" && (name.includes("_") || use === "required"),
   )
-  // A project's own function reports one variable at a time, and each run takes a while.
-  const prefix =
-    cause && variableNamed(catalog, cause.name).use !== "required" ? cause.name.replace(/_.*/, "_") : " "
-  const related = catalog.filter((one) => one.name.startsWith(prefix) && !one.isCommitted && isExample(one))
   const names = union(
     cause && !isReservedVariable(cause.name) ? [cause.name] : [],
-    related.map(({ name }) => name),
     outcome.kind === "not-listening" ? [] : listed.map(({ name }) => name),
   )
   return names.length === 0
@@ -180,20 +147,10 @@ const guessedVariables: Rule = (failed) => {
     outcome.kind === "build-failed"
       ? withVariables(failed, [], "its build may need the configuration")
       : undefined
-  const further = furtherVariables(catalog, variablesToSet(plan))
-  // The project's example is known to work, whereas the defaults of its code may not.
-  const names = further.length > 0 ? further : overriddenDefaults(catalog, variablesToSet(plan))
-  const correction =
-    ofKnown ?? withVariables(failed, names, "it may need more of the variables that it reads")
-  return (
-    correction && {
-      ...correction,
-      plan: {
-        ...correction.plan,
-        guessedVariables: ofKnown ? plan.guessedVariables : union(plan.guessedVariables, names),
-      },
-    }
-  )
+  const names = furtherVariables(catalog, variablesToSet(plan))
+  const added = ofKnown ? undefined : withVariables(failed, names, "it may need more variables")
+  const guessed = union(plan.guessedVariables, names)
+  return ofKnown ?? (added && { ...added, plan: { ...added.plan, guessedVariables: guessed } })
 }
 
 const databaseContent: Rule = ({ plan, cause, outcome }) => {
@@ -220,23 +177,12 @@ const databaseSetting =
 /** WordPress and others hide the server's error, so the name of a missing database has to come from their settings. */
 const literalDatabase: Rule = ({ plan, cause, connections, project }) => {
   const use = sqlService(plan)
-  if (
-    cause?.kind !== "database-unreachable" ||
-    !use ||
-    !isUsed(use, connections) ||
-    use.databases?.length ||
-    use.declaredAs
-  )
-    return undefined
-  const settings = project.files.filter(
-    (file) => /config|settings|db|database|connect/i.test(file) && !/sample|example/.test(file),
-  )
-  const name = databaseSetting.exec(
-    sourceOf(
-      project,
-      settings.toSorted((a, b) => a.length - b.length),
-    ),
-  )?.[1]
+  const isUnknown = use && isUsed(use, connections) && !use.databases?.length && !use.declaredAs
+  if (cause?.kind !== "database-unreachable" || !isUnknown) return undefined
+  const settings = project.files
+    .filter((file) => /config|settings|db|database|connect/i.test(file) && !/sample|example/.test(file))
+    .toSorted((a, b) => a.length - b.length)
+  const name = databaseSetting.exec(sourceOf(project, settings))?.[1]
   return name === undefined
     ? undefined
     : { plan: withService(plan, { ...use, databases: [name] }), because: `it may use the database ${name}` }
@@ -260,7 +206,7 @@ const missingFile: Rule = ({ plan, cause, outcome }) => {
   return { plan: { ...plan, ...steps }, because: `it needs the file ${file}, which may be empty` }
 }
 
-/** A program or a module that the release contains, but not where the application looks for it. */
+/** A development dependency, or a module that the release contains, but not where Python looks for it. */
 const missingCode: Rule = ({ plan, cause, files }) => {
   if (cause?.kind !== "missing-package" && cause?.kind !== "missing-program") return undefined
   if (installsOf(plan).some(({ omitsDev }) => omitsDev))
@@ -269,14 +215,6 @@ const missingCode: Rule = ({ plan, cause, files }) => {
       because: "it may need its development dependencies",
     }
   const name = posix.basename(cause.name)
-  const program = files.built.find((file) =>
-    new RegExp(`^([\\w-]+/){0,2}(node_modules/\\.bin|\\.packages/bin)/${RegExp.escape(name)}$`).test(file),
-  )
-  if (cause.kind === "missing-program" && program && !plan.programs?.includes(posix.dirname(program)))
-    return {
-      plan: { ...plan, programs: union(plan.programs, [posix.dirname(program)]) },
-      because: `it calls ${name}`,
-    }
   const { PYTHONPATH } = plan.env
   const module = new RegExp(
     `^((?:[\\w-]+/){0,3})${RegExp.escape(name.split(".")[0] ?? "")}(\\.py$|/[^/]+\\.py$)`,

@@ -183,3 +183,45 @@ it.skipIf(!canIsolate)("does not make a build look like a process of a socket's 
   expect(stdout).toContain("  | 0\n")
   expect(stdout).toContain("This file does not work yet: the build was killed by SIGKILL")
 })
+
+describe.skipIf(!engine)("an image", () => {
+  const options = { engine: engine?.socket }
+
+  it("runs from a Compose file, although it is slow, exposes no port and writes among its code", async () => {
+    const { stdout, file } = await init(
+      {
+        "docker/Dockerfile": `FROM ${engine?.base} AS app\nWORKDIR /app\nCOPY *.js ./\nCMD ["node", "server.js"]\nFROM app AS test`,
+        "compose.yaml": `services:
+  web: { build: &build { context: ., dockerfile: docker/Dockerfile, target: app }, volumes: ["invoices:/invoices"] }
+  worker: { build: *build, command: node worker.js }`,
+        "worker.js": 'setInterval(() => {}, 1000), process.on("SIGTERM", () => process.exit())',
+        "server.js": `const fs = require("node:fs")
+new (require("node:sqlite").DatabaseSync)("shop.db").exec("create table if not exists orders (id)")
+fs.appendFileSync("worker.js", "\\n")
+const delay = fs.existsSync("/invoices/started.log") ? 0 : 4000
+fs.writeFileSync("/invoices/started.log", "")
+setTimeout(() => require("node:http").createServer((_, response) => response.end()).listen(3000), delay)
+process.on("SIGTERM", () => process.exit())`,
+      },
+      options,
+    )
+    expect(stdout).toMatch(/This file works: .*worker kept running.\nSaving something was not tried/)
+    expect(file).toMatchObject({
+      build: { dockerfile: "docker/Dockerfile", target: "app" },
+      run: { env: { PORT: "3000" }, data: ["/invoices", { file: "/app/shop.db" }], writable: ["/"] },
+    })
+  })
+
+  it("is kept with its log if it fails, although the source would run", async () => {
+    const { stdout, file } = await init(
+      {
+        Dockerfile: `FROM ${engine?.base}\nCOPY server.js ./\nCMD ["node", "-e", "throw new Error('no entry')"]`,
+        "package.json": { scripts: { start: "node server.js" } },
+        "server.js": server(""),
+      },
+      options,
+    )
+    expect(stdout).toMatch(/\| Error: no entry.*does not work yet: it exited with code 1/s)
+    expect([file.build.dockerfile, file.start]).toEqual(["Dockerfile", undefined])
+  })
+})

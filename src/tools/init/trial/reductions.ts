@@ -1,9 +1,6 @@
 import { services } from "../../../services/engines.ts"
-import type { Plan, ServiceUse } from "../plan.ts"
-import { isImage } from "../plan.ts"
-import type { Catalog } from "../variables/catalog.ts"
-import { variableNamed } from "../variables/catalog.ts"
-import { isExample } from "../variables/settings.ts"
+import { isImage, type Plan, type ServiceUse } from "../plan.ts"
+import { type Catalog, variableNamed } from "../variables/catalog.ts"
 import { withoutService } from "./connections.ts"
 import { problemOf } from "./problems.ts"
 import { isBroken, type RunReport, type Site } from "./run-report.ts"
@@ -16,21 +13,13 @@ const maxGroups = 8
 
 export function reductionsOf(plan: Plan, catalog: Catalog): readonly Reduction[] {
   // A variable of the build would need another build.
-  const isRemovable = (name: string): boolean => !plan.buildConfig?.includes(name)
-  const guessed = (plan.guessedVariables ?? []).filter(isRemovable)
+  const guessed = (plan.guessedVariables ?? []).filter((name) => !plan.buildConfig?.includes(name))
   const groups = [...Map.groupBy(guessed, (name) => name.split("_")[0]).values()]
   const size = Math.ceil(groups.length / maxGroups)
   const batches = Map.groupBy(groups, (_, index) => Math.floor(index / size))
   return [
-    ...(plan.services ?? []).flatMap((use) =>
-      use.declaredAs ? [] : withoutOptionalCache(use, catalog, isRemovable),
-    ),
-    ...[...batches.values()].flatMap((batch) => {
-      // An example's setting may select a feature that needs no credentials.
-      const credentials = batch.flat().filter((name) => !isExample(variableNamed(catalog, name)))
-      const isMixed = credentials.length > 0 && credentials.length < batch.flat().length
-      return [batch.flat(), ...(isMixed ? [credentials] : [])].map(withoutVariables)
-    }),
+    ...(plan.leftOut ? [] : (plan.services ?? [])).flatMap((use) => withoutOptionalCache(use, catalog)),
+    ...[...batches.values()].map((batch) => withoutVariables(batch.flat())),
   ]
 }
 
@@ -43,17 +32,12 @@ const withoutVariables = (names: readonly string[]): Reduction => ({
 })
 
 /** A default address may be called later, so only a variable without one is a switch. */
-function withoutOptionalCache(
-  use: ServiceUse,
-  catalog: Catalog,
-  isRemovable: (name: string) => boolean,
-): readonly Reduction[] {
+function withoutOptionalCache(use: ServiceUse, catalog: Catalog): readonly Reduction[] {
   const addresses = use.variables
     .filter(({ part }) => part === "url" || part === "host")
     .map(({ name }) => variableNamed(catalog, name))
   const isSwitch = addresses.every(
-    ({ name, use, reads }) =>
-      isRemovable(name) && use === "optional" && reads.every(({ fallback }) => !fallback),
+    (one) => one.use === "optional" && one.reads.every((read) => !read.fallback),
   )
   return use.name === "redis" && addresses.length > 0 && isSwitch
     ? [{ without: services.redis.title, apply: (plan) => withoutService(plan, use) }]

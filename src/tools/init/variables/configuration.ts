@@ -1,5 +1,3 @@
-import { services } from "../../../services/engines.ts"
-import type { ServiceUse } from "../plan.ts"
 import { imageOf, isStatic, type Plan, union, variablesToSet } from "../plan.ts"
 import type { Project } from "../project.ts"
 import { sourceOf } from "../source.ts"
@@ -51,7 +49,7 @@ export function withConfiguration(project: Project, plan: Plan, { database, pres
   const loadsSettings = plan.buildLoadsSettings
   const configured: Plan = {
     ...plan,
-    env: { ...mode, ...engineVariables(catalog, uses, plan), ...plan.env },
+    env: { ...mode, ...plan.env },
     buildEnv: loadsSettings ? { ...mode, ...plan.buildEnv } : plan.buildEnv,
     buildConfig,
     variables: union(
@@ -69,17 +67,6 @@ export function withConfiguration(project: Project, plan: Plan, { database, pres
   )
   const ofBuild = union(buildConfig, loadsSettings ? required : stored)
   return attributed(plan, { ...configured, buildConfig: ofBuild }, "the code")
-}
-
-/** Variables such as DB_DIALECT, for which the project has neither a default nor an example. */
-function engineVariables(catalog: Catalog, uses: readonly ServiceUse[], { env }: Plan): Plan["env"] {
-  const sql = uses.find(({ name }) => services[name].sql)?.name
-  const engine = env.PYTHONPATH ? `django.db.backends.${sql}` : sql && services[sql].schemes[0]
-  const open = catalog.filter(
-    ({ name, use, example }) =>
-      /^(DB|DATABASE|SQL)_(DIALECT|TYPE|CLIENT|ENGINE|DRIVER)$/.test(name) && use === "required" && !example,
-  )
-  return sql && engine ? Object.fromEntries(open.map(({ name }) => [name, engine])) : {}
 }
 
 /** The values that turn off a development mode which the project has by default, or in its example. */

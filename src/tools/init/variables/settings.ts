@@ -125,19 +125,6 @@ export const furtherVariables = (catalog: Catalog, known: readonly string[]): re
     )
     .map(({ name }) => name)
 
-export const isExample = (variable: Variable): boolean =>
-  isSetting(variable) && kindOf(variable) === "example"
-
-/** Optional variables for which the project's example differs from the default in its code. */
-export const overriddenDefaults = (catalog: Catalog, known: readonly string[]): readonly string[] =>
-  catalog
-    .filter(
-      (one) =>
-        isExample(one) && one.documentedIn !== undefined && !one.isCommitted && !known.includes(one.name),
-    )
-    .filter(({ example, reads }) => reads.every(({ fallback }) => fallback !== example))
-    .map(({ name }) => name)
-
 /** The host names of health checks, with the separator that the application expects. */
 export function localHosts({ example = "", reads }: Variable): string {
   const hosts = ["localhost", "127.0.0.1"]

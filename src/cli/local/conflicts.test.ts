@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import type { AppView } from "../../api/contract/views.ts"
 import { readPolicy } from "../../config/read-policy.ts"
-import { conflictsWith } from "./deployed-apps.ts"
+import { conflictsWith } from "./conflicts.ts"
 
 const app = (name: string, regions: Readonly<Record<string, string>>) =>
   ({

@@ -18,6 +18,7 @@ const values: Values = {
   sources: [undefined],
   leftOut: [undefined, ["a proxy"]],
   examples: [undefined],
+  preset: [undefined],
   programs: [undefined, ["bin"]],
   buildLoadsSettings: [undefined],
   dataFiles: [undefined, ["/app/shop.db"]],

@@ -15,6 +15,8 @@ export type StageSettings = {
   /** Absolute paths that VOLUME names, and those that it creates or sets a variable to. */
   readonly volumes: readonly string[]
   readonly folders: readonly string[]
+  /** The places to which it copies whole folders. */
+  readonly copiedTo: readonly string[]
 }
 
 export function stagesOf(instructions: readonly Instruction[]): readonly Stage[] {
@@ -62,6 +64,11 @@ export function settingsOfStage(instructions: readonly Instruction[], at: number
     exposesPort: all("EXPOSE").length > 0,
     volumes: absolute(all("VOLUME").flatMap(({ words }) => words)),
     folders: absolute([...created, ...named]),
+    copiedTo: absolute(
+      [...all("COPY"), ...all("ADD")].flatMap(({ words }) =>
+        words.slice(0, -1).every((source) => /\w\*?\.\w+\*?$|file$/.test(source)) ? [] : words.slice(-1),
+      ),
+    ),
   }
 }
 

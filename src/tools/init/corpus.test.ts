@@ -6,11 +6,12 @@ import { expect, it } from "vitest"
 import { readPolicy } from "../../config/read-policy.ts"
 import { readCompose } from "./compose/read.ts"
 import { planOf } from "./declared-plan.ts"
+import { projectOf } from "./detect.fixture.ts"
 import { pipelineFile } from "./pipeline-file.ts"
 import { projectIn } from "./project.ts"
 import { Questions } from "./questions.ts"
 import { catalogOf } from "./variables/catalog.ts"
-import { configurationLines } from "./variables/checklist.ts"
+import { checklist, configurationLines } from "./variables/checklist.ts"
 import { scopeOf } from "./variables/configuration.ts"
 
 const corpus = resolve("test/fixtures/projects")
@@ -91,4 +92,17 @@ it("keeps a Compose file without an engine, but says that it replaces a Dockerfi
     "npm start",
     expect.stringMatching(/^Dockerfile is not used/),
   ])
+})
+
+it("refuses to go on without a Compose file that it cannot read", async () => {
+  const project = projectOf({ Dockerfile: "FROM node\nCOPY . .\nCMD node .", "compose.yaml": "services: [" })
+  const { ask } = new Questions({}, false)
+  await expect(planOf(project, { ask, names: [], hasEngine: true })).rejects.toThrow(
+    /compose.yaml, line 1.*--from Dockerfile/,
+  )
+})
+
+it("asks for no variable that the image sets, except for its secret", async () => {
+  const { project, plan } = await planned("dockerfile-in-subfolder")
+  expect([plan.variables, checklist(plan, catalogOf(project, plan), true)]).toEqual([["SECRET_KEY"], []])
 })

@@ -68,12 +68,13 @@ export async function planOf(project: Project, circumstances: Circumstances): Pr
   const skipped = declared.slice(0, from === fromSource ? 1 : 0)
   const notes = [...unused, ...skipped.map((file) => `${file} is not used${because}; choose it with --from`)]
   const dockerfile = from === fromSource ? undefined : readDockerfile(project, from)
+  if (dockerfile?.base === "")
+    throw refusal(`${from} has no FROM line; give --from a Dockerfile or a Compose file`)
   const image = dockerfile && withImageFolders(project, dockerfile, imagePlan(project, dockerfile))
   const plan = image ? withProcfile(below(project, dockerfile.context), image) : guess
   if (!plan) return undefined
-  const [database, preset] = [await databaseFor(project, plan, ask), Object.keys(dockerfile?.env ?? {})]
   const noted = { ...plan, notes: [...plan.notes, ...notes] }
-  return withChosenFolders(withConfiguration(project, noted, { database, preset }), ask)
+  return withChosenFolders(withConfiguration(project, noted, await databaseFor(project, plan, ask)), ask)
 }
 
 /** Undefined if the project offers no choice. */

@@ -28,6 +28,7 @@ export function imagePlan(project: Project, dockerfile: Dockerfile): Plan {
     by: path,
     start: { dockerfile: isInside ? posix.relative(context, path) : copiedDockerfile, context, target },
     env: {},
+    preset: Object.keys(dockerfile.env),
     build: isPrebuilt ? inSubfolder(folder, guess?.build) : [],
     afterBuild: steps,
     health: undefined,

@@ -45,6 +45,8 @@ export type Plan = {
   readonly guessedVariables?: readonly string[] | undefined
   /** The values that a Compose file gives to `variables`. They show a format, and never reach production. */
   readonly examples?: Variables | undefined
+  /** The variables that the image or its Compose file sets, so that no stand-in replaces them. */
+  readonly preset?: readonly string[] | undefined
   readonly services?: readonly ServiceUse[] | undefined
   /** Services that run as their images say. */
   readonly imageServices?: readonly ImageService[] | undefined

@@ -50,6 +50,8 @@ const metricsInside = 61_601
 const maxPortsTried = 10
 const driftEvery = 2_000
 const engineNotices = 3_000
+/** Only the engine knows whether a task has succeeded, and on a busy server it is slow to tell. */
+const engineNoticesTask = 120_000
 const longestComparison = 15_000
 const defaultMemory = 1024 ** 3
 const defaultCpus = 2
@@ -88,6 +90,7 @@ class DockerCompute implements Compute {
   readonly #streams = new Map<string, TaskStreams>()
   readonly #logs: ContainerLogs
   readonly #requested = new Set<string>()
+  readonly #tasks = new Set<string>()
   readonly #containerList: ContainerListCache
   readonly #memory: MemoryMeter
   readonly #descriptors: DescriptorMeter
@@ -120,6 +123,7 @@ class DockerCompute implements Compute {
 
   async start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
     refusePodFields(spec.run)
+    if (spec.task) this.#tasks.add(spec.id)
     const reachable = spec.task && spec.run.fromDockerfile ? await this.#withInnerUrl(spec, signal) : spec
     await this.#containerList.change(() => this.#start(reachable, by, signal))
   }
@@ -358,6 +362,7 @@ class DockerCompute implements Compute {
     this.#streams.delete(id)
     this.#logs.leave(id)
     this.#requested.delete(id)
+    this.#tasks.delete(id)
     this.#inspected.delete(id)
     this.#seen.delete(id)
   }
@@ -394,7 +399,7 @@ class DockerCompute implements Compute {
     const now = this.#parts.clock.mono()
     if (processes.length > 0) this.#seen.set(id, { pid, at: now })
     const seen = this.#seen.get(id)
-    return seen?.pid === pid && now - seen.at > engineNotices
+    return seen?.pid === pid && now - seen.at > (this.#tasks.has(id) ? engineNoticesTask : engineNotices)
   }
 
   /**

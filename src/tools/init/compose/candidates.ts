@@ -2,6 +2,7 @@
 
 import { posix } from "node:path"
 import { splitImage } from "../../../core/model/services.ts"
+import { isWithin } from "../../../lib/file-trees.ts"
 import {
   type Dockerfile,
   forDevelopment,
@@ -75,6 +76,10 @@ export function composeCandidates(
   const isDevelopment = ({ file, applications }: (typeof read)[number]): boolean =>
     forDevelopment.test(file) || applications.every(({ dockerfiles }) => isDevelopmentImage(dockerfiles[0]))
   const usable = read.filter((one) => one.applications.length > 0 && !isDevelopment(one))
+  // Going on without a broken file would lose its services, so reading it must show the error.
+  const broken = read.filter(
+    ({ file, compose }) => usualName.test(file) && !file.includes("/") && "problem" in compose,
+  )
   const unused = read
     .filter((one) => !usable.includes(one) && usualName.test(one.file))
     .map(({ file, compose, applications }) =>
@@ -82,7 +87,7 @@ export function composeCandidates(
         ? `${file} is not used: ${compose.problem}`
         : `${file}, with ${[...compose.services.map(({ name }) => name), ...compose.volumes.map((name) => `the volume ${name}`)].join(", ")}, is not used, because ${applications.length > 0 ? "it is for development" : "none of its services is built from this repository's code"}`,
     )
-  return { usable: usable.map(({ files }) => files), unused }
+  return { usable: (usable.length > 0 ? usable : broken).map(({ files }) => files), unused }
 }
 
 /** The services that have the repository's code, the most likely web server first. */
@@ -151,7 +156,11 @@ function candidatesFor(
     const ofProduction = dockerfiles.filter(
       (other) => other.context === build.context && !isDevelopmentImage(other),
     )
-    if (!hasCode(declared)) return kindOfImage(declared.base) ? [] : ofProduction
+    const mountsCode = service.mounts.some(
+      ({ kind, source = "" }) => (kind === "bind" && isWithin(source, [build.context])) || source === ".",
+    )
+    if (!hasCode(declared))
+      return kindOfImage(declared.base) ? [] : [...ofProduction, ...(mountsCode ? [declared] : [])]
     return isDevelopmentImage(declared) ? [...ofProduction, declared] : [declared]
   }
   const parts = splitImage(image).repository.split("/").slice(-2).map(plain)

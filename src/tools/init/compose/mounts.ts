@@ -16,10 +16,15 @@ import { envFile } from "../variables/catalog.ts"
 import { withLeftOut } from "./left-out.ts"
 import type { ComposeService, Mount } from "./model.ts"
 
-/** `copied`: committed settings, which become part of the image. */
+/** `copied`: committed files, which become part of the image. `seeded`: they are the first content of a data folder. */
 type Placement =
-  | { readonly kind: "data" | "file" | "writable" | "copied" }
+  | { readonly kind: "data" | "file" | "writable" | "copied" | "seeded" }
   | { readonly kind: "left-out"; readonly because: string }
+
+const packages = /^(node_modules|\.venv|vendor|\.next|__pycache__)$/
+/** Commits change these folders, so they must not be kept. */
+const shipped =
+  /^(conf(ig)?|templates?|views|static|public|assets|locales?|migrations|certs|scripts|docs|tests?)$/
 
 export function withMounts(
   plan: Plan,
@@ -38,7 +43,7 @@ export function withMounts(
   const file = pathText(posix.join(dockerfile.context, imageOf(plan)?.dockerfile ?? ""))
   const copies = union(
     placed.flatMap(({ placement, source = "", target }) =>
-      placement.kind === "copied"
+      placement.kind === "copied" || placement.kind === "seeded"
         ? `COPY ${JSON.stringify([posix.relative(dockerfile.context, source), target])}`
         : [],
     ),
@@ -46,7 +51,7 @@ export function withMounts(
   return withLeftOut(
     {
       ...plan,
-      data: targets("data"),
+      data: union(targets("data"), targets("seeded")),
       dataFiles: targets("file"),
       writable: targets("writable").filter((one) => !targets("data").includes(one)),
       afterBuild: [...(plan.afterBuild ?? []), ...copies],
@@ -74,18 +79,24 @@ function placementOf(project: Project, dockerfile: Dockerfile, mount: Mount): Pl
     kind === "bind"
       ? project.files.filter((file) => (source === "." || isWithin(file, [source])) && !isPlaceholder(file))
       : []
-  const isCode = committed.some(isSource) || /^(node_modules|\.venv|vendor|\.next|__pycache__)$/.test(name)
-  // A folder that has only the working folder's name and no file of the image, such as /data, can be kept.
-  const isOverCode = isWithin(dockerfile.workingFolder, [target]) && folderByName([name])?.kind !== "data"
-  if (isCode || isOverCode) return leftOut("it would hide the code of each release")
+  const { workingFolder, context, copiedTo } = dockerfile
+  // COPY can be appended only to the last stage.
+  const canCopy =
+    committed.length > 0 &&
+    dockerfile.target === undefined &&
+    (context === "." || isWithin(source, [context]))
+  const isData = folderByName([name])?.kind === "data" && !isReadOnly
+  if (!isData && (committed.some(isSource) || isWithin(workingFolder, [target]) || packages.test(name))) {
+    const isInImage = copiedTo.some((folder) => isWithin(target, [folder]) || isWithin(folder, [target]))
+    return canCopy && !isInImage ? { kind: "copied" } : leftOut("it would hide the code of each release")
+  }
   if (envFile.test(target)) return leftOut("the application gets its configuration as variables")
   if (kind === "bind" && databaseName.test(name)) return { kind: "file" }
-  const isData = folderByName([name])?.kind === "data" && !isReadOnly
-  if (committed.length > 0 && !isData)
-    return dockerfile.target === undefined &&
-      (dockerfile.context === "." || isWithin(source, [dockerfile.context]))
+  if (committed.length > 0 && (isReadOnly || committed.includes(source) || shipped.test(name)))
+    return canCopy
       ? { kind: "copied" }
       : leftOut("an instance gets no files from the repository; add COPY to the Dockerfile")
+  if (canCopy) return { kind: "seeded" }
   if (
     isReadOnly ||
     (kind === "bind" && /.\.(ya?ml|json|toml|ini|conf|cfg|properties|py|js|php|pem|crt|key)$/.test(name))

@@ -58,9 +58,18 @@ export function translateServer(service: ComposeService, surroundings: Surroundi
   const family = engine && serviceEngines[engine].family
   const isFirst = !uses.some(({ name }) => name === family)
   const isMain = family !== undefined && family !== "redis" && uses.every(({ name }) => name === "redis")
-  const links = linksTo({ service, family, isMain }, variables)
-  const claimed = links.map(({ name }) => name)
-  const asImage = imageServiceOf(project, service, image, links)
+  const declared = linksTo({ service, family, isMain }, variables)
+  const read = family && serviceUse(family, project, catalog, isMain)
+  const further = read ? furtherVariables(read, declared, variables) : []
+  const claimed = [...declared, ...further].map(({ name }) => name)
+  // Without a password, an address is all that the image needs.
+  const addresses = further.flatMap(({ name, part, index = "0" }): Link | readonly [] => {
+    const address = `redis://${placeholder("host")}:${placeholder("port")}/${index}`
+    const forImage =
+      part === "host" || part === "port" ? placeholder(part) : part === "url" && family === "redis" && address
+    return forImage ? { name, part, forImage, forEngine: "" } : []
+  })
+  const asImage = imageServiceOf(project, service, image, [...declared, ...addresses])
   const unused = (parts: readonly string[], because: string): readonly string[] =>
     leftOutParts(service.name, parts, because)
   const scripts = service.mounts.filter(({ target }) => isWithin(target, [initFolder]))
@@ -87,21 +96,12 @@ export function translateServer(service: ComposeService, surroundings: Surroundi
     ),
   ]
   if (engine && family && isFirst && isSupported && !hasScript) {
-    const declared = links.map(({ name, part, scheme, forEngine }) => ({
+    const templates = declared.map(({ name, part, scheme, forEngine }) => ({
       name,
       part,
       scheme,
       template: known(forEngine),
     }))
-    const hasAddress = declared.some(({ part }) => part === "url" || part === "host")
-    // The code may read a password, or the whole address, that the Compose file leaves to a default.
-    const { variables: read, expectsTls } = serviceUse(family, project, catalog, isMain)
-    const further = (read === postgresqlVariables && hasAddress ? [] : read).filter(
-      ({ name, part }) =>
-        !(name in variables) &&
-        !(hasAddress && part === "url") &&
-        !declared.some((one) => one.part === part || one.part === "url"),
-    )
     const isOfficial = /^(postgres(ql)?|pgautoupgrade|mysql.*|mariadb|mongo.*|redis|valkey|keydb)$/.test(
       nameOfImage(image),
     )
@@ -116,8 +116,8 @@ export function translateServer(service: ComposeService, surroundings: Surroundi
     }
     const use = {
       name: family,
-      variables: [...declared, ...further],
-      expectsTls: expectsTls && !hasAddress,
+      variables: [...templates, ...further],
+      expectsTls: read?.expectsTls && !hasAddress(declared),
       declaredAs,
       asImage,
     }
@@ -134,13 +134,31 @@ export function translateServer(service: ComposeService, surroundings: Surroundi
     }
   }
   return asImage
-    ? { image: asImage, claimed, leftOut }
+    ? { image: asImage, claimed: Object.keys(asImage.variables), leftOut }
     : {
         claimed: [],
         leftOut: [
           `${service.name}: the service and its volumes, because its port or its image is unknown, or it has too many variables; declare it under services`,
         ],
       }
+}
+
+const hasAddress = (links: readonly Link[]): boolean =>
+  links.some(({ part }) => part === "url" || part === "host")
+
+/** The code may read a password, or the whole address, to which the Compose file gives no value. */
+function furtherVariables(
+  { variables: read }: ServiceUse,
+  declared: readonly Link[],
+  given: Variables,
+): ServiceUse["variables"] {
+  if (read === postgresqlVariables && hasAddress(declared)) return []
+  return read.filter(({ name, part }) =>
+    name in given
+      ? /^(\$\{\w+\})?$/.test(given[name] ?? "") && !declared.some((link) => link.name === name)
+      : !(hasAddress(declared) && part === "url") &&
+        !declared.some((one) => one.part === part || one.part === "url"),
+  )
 }
 
 const hostName = (name: string): string =>
@@ -223,7 +241,7 @@ function imageServiceOf(
             `printf %s "$INIT_SCRIPT" >${initFolder}/init${script.extension} && exec docker-entrypoint.sh ${commands[engine]}`,
           ]
         : args.split("\0").filter(Boolean),
-    variables: links.some(({ part }) => part === "url" || part === "host")
+    variables: hasAddress(links)
       ? variables
       : { ...variables, [`${name.toUpperCase().replaceAll("-", "_")}_HOST`]: placeholder("host") },
   }

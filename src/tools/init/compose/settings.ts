@@ -133,6 +133,7 @@ function settingsOf(
     else if (isConfidential(name, text)) {
       examples[name] = ""
       optional.push(name)
+      reasons.push([`the value of ${name}`, "a committed credential must not reach production"])
     } else if (absent.includes(host) && /HOST|SERVER|UR[LI]/i.test(name))
       reasons.push([name, `${host} is left out`])
     else {

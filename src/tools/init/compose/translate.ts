@@ -47,7 +47,7 @@ export async function translate(
     ...leftOutAtTop(compose),
   ])
   const preset = Object.keys({ ...dockerfile.env, ...web.environment })
-  return withConfiguration(project, withImageFolders(project, dockerfile, plan), { preset })
+  return withConfiguration(project, { ...withImageFolders(project, dockerfile, plan), preset })
 }
 
 async function chooseRelease(applications: readonly Application[], ask: Ask): Promise<Release | undefined> {

@@ -20,9 +20,11 @@ export function afterFailure(before: Plan, report: RunReport, problem: string, c
   const corrected = listensElsewhere
     ? withObservedPort(before, sockets)
     : correctionOf({ ...report, ...context, plan: before, cause: diagnosis?.cause })
-  if (corrected && context.mayUse(corrected.plan)) return retry(corrected)
   const plan = withoutGuesses(withObservedServices(placeWrites(before, writes, context.files), report))
-  return stopped(plan, explained(problem, diagnosis, report, plan, context), log)
+  const otherwise = stopped(plan, explained(problem, diagnosis, report, plan, context), log)
+  if (!corrected || !context.mayUse(corrected.plan)) return otherwise
+  const isGuess = (corrected.plan.guessedVariables?.length ?? 0) > (before.guessedVariables?.length ?? 0)
+  return retry(isGuess ? { ...corrected, otherwise } : corrected)
 }
 
 /** An image need not expose the port that it listens on. */
@@ -66,9 +68,15 @@ function explained(
   // The reason of a failed build already quotes its log.
   if (!diagnosis || outcome.kind === "build-failed" || !(diagnosis.isError || outcome.kind === "exited"))
     return problem
+  // A process that restarts its application keeps running without it.
+  const failure = outcome.kind === "not-listening" ? "it does not listen on $PORT" : problem
   if (isUnreachable && connections.length === 0 && !plan.imageServices?.length)
-    return `${problem}: ${diagnosis.line.replace(/\.$/, "")}. The trial found no variable that leads it to a disposable database; read the whole address from one, such as DATABASE_URL`
-  // The trial has already set every variable that it could.
-  const isSet = isUnreachable || diagnosis.cause?.kind === "missing-variable"
-  return `${problem}: ${isSet ? diagnosis.line : explanationOf(diagnosis, { app, isImage: isImage(plan), hasPrivateLayer: !isConfined || plan.writable?.includes("/") })}`
+    return `${failure}: ${diagnosis.line.replace(/\.$/, "")}. The trial found no variable that leads it to a disposable database; read the whole address from one, such as DATABASE_URL`
+  // The trial has already set every variable that it could, and the project's own module is no dependency.
+  const { cause } = diagnosis
+  const isOwn =
+    cause?.kind === "missing-package" &&
+    project.files.some((file) => file.split(/[/.]/).includes(cause.name.split(".")[0] ?? ""))
+  const isSet = isUnreachable || isOwn || cause?.kind === "missing-variable"
+  return `${failure}: ${isSet ? diagnosis.line : explanationOf(diagnosis, { app, isImage: isImage(plan), hasPrivateLayer: !isConfined || plan.writable?.includes("/") })}`
 }

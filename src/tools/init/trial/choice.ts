@@ -62,7 +62,7 @@ function verdictOf(result: Result, isProvided: (variable: string) => boolean): r
     const log = stripVTControlCharacters(result.log)
       .replaceAll("\t", "  ")
       .split(/[\r\n]+/)
-      .filter((line) => line.trim() !== "")
+      .filter((line) => !/^\s*$|^\s+at |^npm notice/.test(line))
     return [
       ...(log.length > 0 ? ["The log of the trial run ends as follows:"] : []),
       ...log.slice(-logLines).map((line) => `  | ${line.slice(0, 300)}`),

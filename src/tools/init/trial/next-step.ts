@@ -60,6 +60,15 @@ function afterServing(plan: Plan, site: Site | undefined, observation: RunReport
     tableCount === 0 || (isImage(plan) && plan.release === undefined && !hasDatabase(plan, observation))
   const filled = lacksTables && !site?.isInstaller && withOtherRelease(plan)
   if (filled) return retry(filled)
+  if (site?.imageProblem && site.health && site.health.path !== plan.health) {
+    const because = `its own health check fails (${site.imageProblem})`
+    const notes = [...plan.notes, `${because}, so ${site.health.path} is checked instead`]
+    return retry({
+      plan: { ...plan, health: site.health.path, healthHost: site.health.host, notes },
+      because,
+    })
+  }
+  if (site?.imageProblem) return stopped(plan, `its health check fails: ${site.imageProblem}`, log)
   const checked =
     site?.health && !isImage(plan)
       ? { ...plan, health: site.health.path, healthHost: site.health.host ?? plan.healthHost }

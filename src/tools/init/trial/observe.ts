@@ -96,7 +96,7 @@ async function observeRun(runner: Runner, request: RunRequest): Promise<Omit<Run
   const health =
     request.purpose === "rollout" &&
     site?.health &&
-    (run.fromDockerfile ? run.health : { ...run.health, ...site.health })
+    (run.fromDockerfile ? !site.imageProblem && run.health : { ...run.health, ...site.health })
   const coexistence = health ? await observeCoexistence(runner, request, { ...run, health }) : undefined
   return {
     outcome: { kind: "running", site: site && { ...site, otherPages } },
@@ -118,7 +118,9 @@ const launchOf = ({ digest, variables }: RunRequest, id: string, run: RunPolicy)
 /** An instance that responds with errors has started. Its pages show what is wrong. */
 async function startFailure(runner: Runner, launch: Launch): Promise<Failure | undefined> {
   const readiness = await runner.start(launch, { failsFast: true })
-  return readiness.kind === "ready" || readiness.kind === "failing" ? undefined : readiness
+  if (readiness.kind === "exited")
+    return { ...readiness, code: (await runner.describe(launch.id)).exit?.code }
+  return readiness.kind === "not-listening" ? readiness : undefined
 }
 
 async function writesOf(
@@ -144,7 +146,7 @@ const listensEverywhere = (sockets: InstanceSockets | undefined): boolean =>
 const withPageText = (log: string, text: string | undefined): string =>
   text === undefined || diagnose(log)?.cause ? log : `${log}\nThe page reads: ${text}`
 
-/** An image keeps its own health check. */
+/** An image keeps its own health check. `docker run` ignores one that fails, so a page may replace that. */
 async function healthOf(
   runner: Runner,
   client: SiteClient,
@@ -153,9 +155,8 @@ async function healthOf(
 ): Promise<Pick<Site, "health" | "imageProblem">> {
   if (!run.fromDockerfile) return { health: await client.findHealthCheck(paths) }
   const imageProblem = await runner.probe("first", run)
-  return imageProblem === undefined
-    ? { health: { path: "/", host: undefined } }
-    : { health: undefined, imageProblem }
+  if (imageProblem === undefined) return { health: { path: "/", host: undefined } }
+  return { health: await client.findHealthCheck(paths), imageProblem }
 }
 
 /** Top-level entries are named as well, so that none of their files is shared with another copy. */

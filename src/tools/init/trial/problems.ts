@@ -12,14 +12,15 @@ export function problemOf(outcome: Outcome, isImage: boolean): string | undefine
     case "release-failed":
       return `the release command ${outcome.because}`
     case "exited":
-      return `it ${outcome.because}`
+      return `it ${outcome.because}${outcome.code === 0 ? ", but its command must keep running in the foreground" : ""}`
     case "not-listening":
       return (
         (outcome.sockets && listeningProblem(outcome.sockets, isImage)) ??
         "it runs, but does not listen on $PORT. For a worker, set run.health: none and remove listen"
       )
     default: {
-      if (outcome.site?.imageProblem) return `its health check fails: ${outcome.site.imageProblem}`
+      if (outcome.site?.imageProblem && !outcome.site.health)
+        return `its health check fails: ${outcome.site.imageProblem}`
       const broken = outcome.site?.pages.find(isBroken)
       return broken && failureOf(broken)
     }

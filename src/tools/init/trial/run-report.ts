@@ -64,7 +64,11 @@ export type Site = {
 }
 
 export type Failure =
-  | { readonly kind: "build-failed" | "release-failed" | "exited"; readonly because: string }
+  | {
+      readonly kind: "build-failed" | "release-failed" | "exited"
+      readonly because: string
+      readonly code?: number | undefined
+    }
   | { readonly kind: "not-listening"; readonly sockets: InstanceSockets | undefined }
 
 export type Outcome =

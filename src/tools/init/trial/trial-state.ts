@@ -29,7 +29,8 @@ export type Result =
   | Works
   | { readonly kind: "untried"; readonly plan: Plan; readonly because: string }
 
-export type Correction = { readonly plan: Plan; readonly because: string }
+/** `otherwise`: for a guess, the result to report if the application still does not serve. */
+export type Correction = { readonly plan: Plan; readonly because: string; readonly otherwise?: Stopped }
 
 /** `isConfined`: the next runs are those of a deployment. Before, the release is writable, to show where it writes. */
 export type Step = Result | ({ readonly kind: "retry"; readonly isConfined?: true } & Correction)

@@ -25,7 +25,7 @@ import type { Files } from "./place-writes.ts"
 import { reductionsOf, worksAlike } from "./reductions.ts"
 import type { RunReport, RunRequest } from "./run-report.ts"
 import { archiveSource } from "./source-archive.ts"
-import { type Context, type Result, stopped, type Works } from "./trial-state.ts"
+import { type Context, type Result, type Stopped, stopped, type Works } from "./trial-state.ts"
 
 export type TrialOptions = {
   readonly app: string
@@ -99,6 +99,7 @@ class Trial {
   async run(): Promise<Result> {
     const { app, isIsolated, policyOf, report, existing } = this.#options
     let [plan, valid, hasServed] = [this.#first, this.#first, false]
+    let beforeGuess: Stopped | undefined
     for (let runs = 0; runs < maxRuns; runs++) {
       const policy = policyOf(plan)
       if (typeof policy === "string") return stopped(valid, `the keys that it needs are not valid: ${policy}`)
@@ -120,8 +121,10 @@ class Trial {
       if (edits.length > 0) return stopped(plan, `${because}. It needs ${edits.join("; ")}`, observation.log)
       if (step.kind === "works")
         return this.#withLimits(await this.#withExploration(await this.#reduced({ ...step, plan: next })))
-      if (step.kind !== "retry") return this.#withLimits({ ...step, plan: next })
+      if (step.kind !== "retry")
+        return this.#withLimits((!hasServed && beforeGuess) || { ...step, plan: next })
       report(`  ${because}`)
+      beforeGuess = step.otherwise
       hasServed ||= step.isConfined === true
       plan = next
     }

@@ -1,5 +1,5 @@
-import { parseEnv } from "node:util"
 import { isReservedVariable } from "../../../core/releases/job-variables.ts"
+import { noVariables, readEnvFile } from "../compose/env-files.ts"
 import type { Plan } from "../plan.ts"
 import type { Project } from "../project.ts"
 import { isSource, isTest } from "../source.ts"
@@ -12,6 +12,8 @@ export type Variable = {
   readonly example: string | undefined
   /** Many of the project's variables begin with the same word as this one, so that names the application. */
   readonly hasOwnPrefix?: boolean
+  /** An image or a Compose file sets it. If it is a secret, that value is as public as a default in the code. */
+  readonly isPreset?: boolean
   /** The file that documents it. */
   readonly documentedIn: string | undefined
   /** A committed `.env` gives it a value in every deployment. */
@@ -34,7 +36,10 @@ const notConfiguration =
   /^(NODE_(ENV|OPTIONS|PATH|APP_INSTANCE)|CI|TZ|PWD|DEV|PROD|MODE|SSR|DYNO|HOSTNAME|ANALYZE|NEXT_(RUNTIME|PHASE)|FLASK_(APP|RUN_\w+)|DJANGO_SETTINGS_MODULE|SKIP_ENV_VALIDATION)$|^(VERCEL|NETLIFY|RENDER|RAILWAY|FLY|HEROKU|COMPOSE|PYTHON|NPM|npm|BUNDLE)(_|$)/
 
 /** The variables that a project reads or documents, and those that its Compose file gives values to. */
-export function catalogOf(project: Project, { by = "", examples: given = {} }: Partial<Plan> = {}): Catalog {
+export function catalogOf(
+  project: Project,
+  { by = "", examples: given = {}, preset = [] }: Partial<Plan> = {},
+): Catalog {
   const files = project.files.filter((file) => !isTest(file) && !/(^|\/)(\.|site-)packages\//.test(file))
   const texts = files
     .filter((file) => (isSource(file) || settingsFile.test(file)) && !forDevelopment.test(file))
@@ -54,7 +59,8 @@ export function catalogOf(project: Project, { by = "", examples: given = {} }: P
       return {
         name,
         example: values.find(Boolean),
-        hasOwnPrefix: (byPrefix.get(name.split("_")[0])?.length ?? 0) > Math.max(4, names.length / 3),
+        hasOwnPrefix: (byPrefix.get(name.split("_")[0])?.length ?? 0) > Math.max(4, names.length / 2),
+        isPreset: preset.includes(name),
         documentedIn: documented[0]?.file,
         isCommitted: documented.some(
           ({ file, value }) => /(^|\/)\.env(\.production)?$/.test(file) && value !== "",
@@ -80,23 +86,25 @@ const assignment = /^[ \t]*(export )?[A-Z][A-Z\d_]+ ?=[^\n`]*$/gm
 type Example = { readonly name: string; readonly value: string; readonly file: string }
 
 function examplesIn(project: Project, files: readonly string[]): readonly Example[] {
-  const of = (pattern: RegExp, parse: (text: string) => readonly (readonly [string, string?])[]) =>
-    files
-      .filter((file) => pattern.test(file) && !/\b(test|testing|ci|e2e)\b/.test(file))
-      .toSorted((a, b) => Number(b.includes("prod")) - Number(a.includes("prod")) || a.length - b.length)
-      .flatMap((file) =>
-        // A value that refers to another variable is no example.
-        parse(project.read(file)?.replaceAll(/\r\n?/g, "\n") ?? "").map(([name, value = ""]) => ({
-          name,
-          value: value.replace(/^\$\{\w+:?-([^{}]*)\}$/, "$1").replace(/^\$\{?\w+\}?$/, ""),
-          file,
-        })),
-      )
-  return [
-    ...of(envFile, (text) => Object.entries(parseEnv(text)) as [string, string][]),
-    ...of(
-      /^(\w+\/)?README\.md$/i,
-      (text) => Object.entries(parseEnv((text.match(assignment) ?? []).join("\n"))) as [string, string][],
-    ),
-  ]
+  const isReadme = (file: string): boolean => /^(\w+\/)?README\.md$/i.test(file)
+  const rank = (file: string): number => 2 * Number(isReadme(file)) - Number(file.includes("prod"))
+  // A README explains some values in parentheses.
+  const read = (file: string): string | undefined =>
+    isReadme(file)
+      ? project
+          .read(file)
+          ?.match(assignment)
+          ?.join("\n")
+          .replaceAll(/ ?\(.*/g, "")
+      : project.read(file)
+  return files
+    .filter((file) => (envFile.test(file) || isReadme(file)) && !/\b(test|testing|ci|e2e)\b/.test(file))
+    .toSorted((a, b) => rank(a) - rank(b) || a.length - b.length)
+    .flatMap((file) =>
+      [...readEnvFile({ ...project, read }, file, noVariables)].map(([name, { text, unset }]) => ({
+        name,
+        value: unset.length > 0 && !text.includes("://") ? "" : text,
+        file,
+      })),
+    )
 }

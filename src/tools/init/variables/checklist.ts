@@ -1,7 +1,7 @@
 import { placeholder } from "../../../core/model/services.ts"
 import { shellQuoted } from "../../../core/model/shell.ts"
 import { services } from "../../../services/engines.ts"
-import { type ConnectionVariable, type Plan, type ServiceUse, union, variablesToSet } from "../plan.ts"
+import { type ConnectionVariable, type Plan, type ServiceUse, variablesToSet } from "../plan.ts"
 import type { Catalog, Variable } from "./catalog.ts"
 import { variableNamed } from "./catalog.ts"
 import { cutUrl } from "./connections.ts"
@@ -47,9 +47,8 @@ export function checklist(plan: Plan, catalog: Catalog, isTried: boolean): reado
     Object.keys(env),
     ...imageServices.map(({ variables }) => Object.keys(variables)),
   ].flat()
-  const further = union(
-    furtherVariables(catalog, known).filter((name) => variableNamed(catalog, name).use === "required"),
-    Object.keys(plan.examples ?? {}).filter((name) => !known.includes(name)),
+  const further = furtherVariables(catalog, known).filter(
+    (name) => variableNamed(catalog, name).use === "required",
   )
   const more = further.length > maxFurther ? ` and ${further.length - maxFurther} more` : ""
   return [

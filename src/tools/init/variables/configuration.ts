@@ -23,17 +23,11 @@ export function scopeOf(project: Project, plan: Plan): Project {
   return { ...project, files: [...project.files.filter(isOwn), ...project.files.filter(isShared)] }
 }
 
-/** `database`: the user's choice. `preset`: the variables that an image or a Compose file sets. */
-type Known = { readonly database?: string | undefined; readonly preset?: readonly string[] }
-
-/** Adds the services and the variables that the project's code names, and selects production mode. */
-export function withConfiguration(project: Project, plan: Plan, { database, preset = [] }: Known = {}): Plan {
+/** Adds the services and the variables that the project's code names, and selects production mode. `database`: the user's choice. */
+export function withConfiguration(project: Project, plan: Plan, database?: string): Plan {
   const scope = scopeOf(project, plan)
   const all = catalogOf(scope, plan)
-  // An image's own secret is as public as a default in the code.
-  const catalog = all.filter(
-    (one) => !(one.name in plan.env) && (!preset.includes(one.name) || kindOf(one) === "secret"),
-  )
+  const catalog = all.filter((one) => !(one.name in plan.env) && (!one.isPreset || kindOf(one) === "secret"))
   // A front end's variables are part of the image.
   const expected = expectedVariables(catalog).filter((name) => !(imageOf(plan) && publicVariable.test(name)))
   const inlined = expected.filter((name) => plan.buildConfig?.includes(name))

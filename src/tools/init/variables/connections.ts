@@ -37,7 +37,7 @@ const anyDatabase = /(^|_)(DB|DATABASE|SQL|RDS|TYPEORM|DATASOURCE|CONNECTION|CON
 const isSwitch = /^(CAN|SHOULD|AUTO|ENABLE|DISABLE|USE|SKIP|ALLOW|CREATE|DROP|RESET|SEED|INIT|SYNC)_/
 const otherEnvironment = /(^|_)(TEST|TESTING|DEV|DEVELOPMENT|LOCAL|SHADOW|STAGING|CI|REST)(_|$)/
 
-const schemeOf = ({ example = "" }: Variable): string | undefined => /^([\w+:]+):\/\//.exec(example)?.[1]
+const schemeOf = ({ example = "" }: Variable): string | undefined => /^([\w+:]+):\/\/./.exec(example)?.[1]
 
 export const namesFile = ({ example = "" }: Variable): boolean =>
   /^file:|^sqlite.*\/|\.(db|sqlite3?)$/.test(example)
@@ -68,7 +68,7 @@ export function connectionOf(variable: Variable): Candidate | undefined {
     connectionParts.find(([end]) => end.test(text))?.[1]
   const part = partOf(upper.replace(/_?(PROD|PRODUCTION)$/, ""))
   if (service !== undefined || anyDatabase.test(upper))
-    return part && !/POOL|TABLE|COLLECTION|FILE|ROOT_|PRIVATE/.test(upper)
+    return part && !/PREFIX|POOL|TABLE|COLLECTION|FILE|ROOT_|PRIVATE/.test(upper)
       ? { name, part, service }
       : undefined
   // A name such as HOST or USER says nothing, but the option that receives it does.

@@ -43,7 +43,11 @@ export function kindOf({
       .toUpperCase()
       .replace(/(?<=.)(SECRET|KEY)/g, "_$1")
       .split(/_+/)
-      .slice(hasOwnPrefix ? 1 : 0)
+      .slice(
+        hasOwnPrefix && !/^(E?MAIL|SMTP|AWS|S3|OIDC|OAUTH|LDAP|DB|DATABASE|POSTGRES|MYSQL)_/.test(name)
+          ? 1
+          : 0,
+      )
     const isOwn =
       (ownEnding.test(name) && !/DB|DATABASE|SQL|LDAP|WEBHOOK|SLACK/i.test(name)) ||
       (words.every((word) => ownWords.test(word)) &&
@@ -121,7 +125,12 @@ function isOfProvider({ name }: Variable, catalog: Catalog): boolean {
 export const furtherVariables = (catalog: Catalog, known: readonly string[]): readonly string[] =>
   catalog
     .filter(
-      (one) => isSetting(one) && one.use !== "optional" && !one.isCommitted && !known.includes(one.name),
+      (one) =>
+        isSetting(one) &&
+        one.use !== "optional" &&
+        !one.isCommitted &&
+        !one.isPreset &&
+        !known.includes(one.name),
     )
     .map(({ name }) => name)
 

@@ -58,7 +58,7 @@ it.each([
   ["panic: SESSION_SECRET must be set", "SESSION_SECRET is not set"],
   ["sh: 1: ruby: not found", "Install ruby on the server"],
   ["sh: 1: ./server: Permission denied", "Commit ./server as an executable file"],
-  ["/usr/bin/python3: No module named uvicorn", "Add uvicorn to the project's dependencies"],
+  ["/usr/bin/python3: No module named uvicorn", "provides uvicorn to the project's dependencies"],
   ["Error: listen EADDRINUSE: address already in use :::3000", "listen on $PORT"],
   ["error: unknown option '--port'", "Remove the option port"],
   ["Error: connect ECONNREFUSED 127.0.0.1:5432", "cannot reach its database"],

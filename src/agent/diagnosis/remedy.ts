@@ -41,7 +41,7 @@ function remedyFor(cause: Cause, { app, isImage, hasPrivateLayer }: Subject): st
         ? `Commit ${cause.name} as an executable file, or create it in build.command`
         : `Install ${cause.name} on the server where all users can run it, such as /usr/local/bin, or correct the command`
     case "missing-package":
-      return `Add ${cause.name} to the project's dependencies, and install them in ${isImage ? "the Dockerfile" : "build.command"}`
+      return `Add the package that provides ${cause.name} to the project's dependencies, and install them in ${isImage ? "the Dockerfile" : "build.command"}`
     case "rejected-host":
       return cause.host === undefined || isAddress(cause.host)
         ? "The application rejects the host name of the health check; set run.health.host to a name that it allows"

@@ -1,5 +1,5 @@
 import { join } from "node:path"
-import { beforeEach, describe, expect, it } from "vitest"
+import { beforeEach, describe, expect, it, vi } from "vitest"
 import type { Difference } from "../../../core/state/events.ts"
 import type { Compute } from "../../../ports/compute.ts"
 import { type Container, type Containers, PortTaken } from "../../../ports/containers.ts"
@@ -7,6 +7,10 @@ import { testFolder } from "../../../testing/folders.ts"
 import { until } from "../../../testing/wait.ts"
 import { specOf } from "../../../tools/driver-check/compute-world.ts"
 import { dockerCompute } from "./docker.ts"
+
+/** The processes of every container. */
+const processes = vi.hoisted((): object[] => [])
+vi.mock("./namespaces.ts", () => ({ processesByNamespace: () => ({ of: () => processes }) }))
 
 const signal = new AbortController().signal
 const by = { app: "papi", epoch: 3, generation: 1 }
@@ -156,5 +160,20 @@ describe("container engine API calls", () => {
     objection = () => Promise.reject(new Error("the registry does not answer"))
     await expect(compute.start(spec, by, signal)).rejects.toThrow("the registry does not answer")
     expect(started).toBe(0)
+  })
+
+  it.for([
+    ["an instance", undefined, "ended"],
+    ["a task, whose exit code only the engine knows", true, "running"],
+  ] as const)("treats a slow report of an exit for %s", async ([, task, state]) => {
+    await compute.start({ ...spec, task }, by, signal)
+    if (container) container = { ...container, pid: 1 }
+    processes.push({ pid: 1, name: "migrate", resident: 0, cpuSeconds: 0, entered: false })
+    await compute.list(signal)
+
+    processes.pop()
+    now += 10_000
+
+    expect(await compute.list(signal)).toMatchObject([{ state }])
   })
 })

@@ -9,6 +9,7 @@ import {
   forProduction,
   hasCode,
   isDevelopmentImage,
+  isForDevelopment,
   isFrontend,
   readDockerfile,
 } from "../dockerfiles.ts"
@@ -75,7 +76,11 @@ export function composeCandidates(
   })
   const isDevelopment = ({ file, applications }: (typeof read)[number]): boolean =>
     forDevelopment.test(file) || applications.every(({ dockerfiles }) => isDevelopmentImage(dockerfiles[0]))
-  const usable = read.filter((one) => one.applications.length > 0 && !isDevelopment(one))
+  const reloads = ({ applications: [web] }: (typeof read)[number]): number =>
+    Number(isForDevelopment(web?.service.command?.join(" ")))
+  const usable = read
+    .filter((one) => one.applications.length > 0 && !isDevelopment(one))
+    .toSorted((a, b) => reloads(a) - reloads(b))
   // Going on without a broken file would lose its services, so reading it must show the error.
   const broken = read.filter(
     ({ file, compose }) => usualName.test(file) && !file.includes("/") && "problem" in compose,

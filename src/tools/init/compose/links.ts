@@ -17,7 +17,8 @@ export type Link = {
   readonly part: ConnectionPart
   readonly scheme?: string | undefined
   readonly port?: string | undefined
-  readonly forEngine: string
+  /** Absent: the user and the database cannot be told apart from the rest of the value. */
+  readonly forEngine?: string | undefined
   readonly forImage: string
 }
 
@@ -132,6 +133,22 @@ function addressOf({ service, family }: Server, name: string, text: string): Lin
     )
   )
     return { name, part: "url", forEngine: withKeywords(text, true), forImage: withKeywords(text, false) }
+  // An address may be part of a larger value, such as JSON.
+  const within = new RegExp(
+    `(?<=//)(?:([^\\s:@/"']*):[^\\s@"']*@)?(?:${hosts.map(RegExp.escape).join("|")})(?=[:/"']|$)`,
+    "g",
+  )
+  if (within.test(text)) {
+    const replaced = text.replace(
+      within,
+      (_, name?: string) => `${name === undefined ? "" : `${name}:${password}@`}${host}`,
+    )
+    return {
+      name,
+      part: "url",
+      forImage: replaced.replaceAll(/(?<=password["']?\s*[:=]\s*["']?)[^\s"'&;,]+/gi, `${password}`),
+    }
+  }
   const [, bare = "", given] = /^([\w.-]+)(?::(\d+))?$/.exec(text) ?? []
   // DB_TYPE=mysql does not mean the service of that name.
   if (!hosts.includes(bare) || (given === undefined && !/HOST|SERVER|ADDR|UR[LI]|ENDPOINT/i.test(name)))

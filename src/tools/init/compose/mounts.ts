@@ -21,7 +21,7 @@ type Placement =
   | { readonly kind: "data" | "file" | "writable" | "copied" | "seeded" }
   | { readonly kind: "left-out"; readonly because: string }
 
-const packages = /^(node_modules|\.venv|vendor|\.next|__pycache__)$/
+const packages = /^(node_modules|\.venv|vendor|\.next|__pycache__|\.m2|\.gradle)$/
 /** Commits change these folders, so they must not be kept. */
 const shipped =
   /^(conf(ig)?|templates?|views|static|public|assets|locales?|migrations|certs|scripts|docs|tests?)$/

@@ -237,3 +237,14 @@ it.each([
   const project = projectOf({ "compose.yaml": text, "large.env": `A=a\n${doubling(() => "A=$A$A")}` })
   expect(readCompose(project, ["compose.yaml"])).toEqual({ problem: expect.stringContaining(problem) })
 })
+
+it("reads values whose later lines are not indented, as Compose does", () => {
+  const service = web("environment:\n  A: '{\n    1\n  }'\ncommand: [\na,\nb\n]")
+  expect([service?.environment.A?.text, service?.command]).toEqual(["{ 1 }", ["a", "b"]])
+})
+
+it("does not indent a key that is out of line", () => {
+  expect(() => read({ "compose.yaml": "services:\n  web:\n    build:\n   image: a\n" })).toThrow(
+    /must start at the same column/,
+  )
+})

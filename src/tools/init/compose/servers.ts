@@ -19,7 +19,7 @@ import { whyUnusable } from "../variables/declarations.ts"
 import { isConfidential } from "../variables/settings.ts"
 import { engineOf, nameOfImage, usualPortOf } from "./known-images.ts"
 import { leftOutParts } from "./left-out.ts"
-import { type Link, linksTo } from "./links.ts"
+import { hostsOf, type Link, linksTo } from "./links.ts"
 import type { ComposeService, Mount } from "./model.ts"
 
 type Variables = Readonly<Record<string, string>>
@@ -58,7 +58,14 @@ export function translateServer(service: ComposeService, surroundings: Surroundi
   const family = engine && serviceEngines[engine].family
   const isFirst = !uses.some(({ name }) => name === family)
   const isMain = family !== undefined && family !== "redis" && uses.every(({ name }) => name === "redis")
-  const declared = linksTo({ service, family, isMain }, variables)
+  // A default in the code may name the service, and then shows the form of that variable.
+  const defaults = catalog.flatMap(({ name, reads }) => {
+    const text = reads.find(({ fallback = "" }) =>
+      hostsOf(service).some((host) => fallback === host || fallback.includes(`//${host}:`)),
+    )?.fallback
+    return text === undefined ? [] : [[name, text]]
+  })
+  const declared = linksTo({ service, family, isMain }, { ...Object.fromEntries(defaults), ...variables })
   const read = family && serviceUse(family, project, catalog, isMain)
   const further = read ? furtherVariables(read, declared, variables) : []
   const claimed = [...declared, ...further].map(({ name }) => name)
@@ -67,7 +74,7 @@ export function translateServer(service: ComposeService, surroundings: Surroundi
     const address = `redis://${placeholder("host")}:${placeholder("port")}/${index}`
     const forImage =
       part === "host" || part === "port" ? placeholder(part) : part === "url" && family === "redis" && address
-    return forImage ? { name, part, forImage, forEngine: "" } : []
+    return forImage ? { name, part, forImage } : []
   })
   const asImage = imageServiceOf(project, service, image, [...declared, ...addresses])
   const unused = (parts: readonly string[], because: string): readonly string[] =>
@@ -95,8 +102,8 @@ export function translateServer(service: ComposeService, surroundings: Surroundi
       "a service runs a published image",
     ),
   ]
-  if (engine && family && isFirst && isSupported && !hasScript) {
-    const templates = declared.map(({ name, part, scheme, forEngine }) => ({
+  if (engine && family && isFirst && isSupported && !hasScript && declared.every((link) => link.forEngine)) {
+    const templates = declared.map(({ name, part, scheme, forEngine = "" }) => ({
       name,
       part,
       scheme,
@@ -156,7 +163,8 @@ function furtherVariables(
   return read.filter(({ name, part }) =>
     name in given
       ? /^(\$\{\w+\})?$/.test(given[name] ?? "") && !declared.some((link) => link.name === name)
-      : !(hasAddress(declared) && part === "url") &&
+      : !declared.some((link) => link.name === name) &&
+        !(hasAddress(declared) && part === "url") &&
         !declared.some((one) => one.part === part || one.part === "url"),
   )
 }

@@ -12,10 +12,14 @@ import {
   ownAddress,
   placeholder,
 } from "../variables/settings.ts"
+import type { Release } from "./commands.ts"
 import { leftOutParts, withLeftOut } from "./left-out.ts"
 import type { ComposeService, Value } from "./model.ts"
 
 type Variables = Readonly<Record<string, string>>
+
+/** Such as shop.settings.dev. */
+const developmentValue = /^([\w.]+\.)?(dev|development|local|debug)$/i
 
 type Settings = {
   readonly env: Variables
@@ -27,15 +31,22 @@ type Settings = {
   readonly leftOut: readonly string[]
 }
 
-/** `absent`: the host names of the services that are left out. */
-export function withSettings(
-  plan: Plan,
-  web: ComposeService,
-  values: Readonly<Record<string, Value>>,
-  catalog: Catalog,
-  absent: readonly string[],
-): Plan {
-  const { PORT, ...others } = values
+/** `values`: the variables that no service sets. `absent`: the host names of the services that are left out. */
+type Declared = Pick<Release, "web" | "dockerfile"> & {
+  readonly values: Readonly<Record<string, Value>>
+  readonly catalog: Catalog
+  readonly absent: readonly string[]
+}
+
+export function withSettings(plan: Plan, { web, dockerfile, values, catalog, absent }: Declared): Plan {
+  const { PORT, ...given } = values
+  const replaced = Object.keys(given).filter(
+    (name) =>
+      name in dockerfile.env &&
+      developmentValue.test(given[name]?.text ?? "") &&
+      !developmentValue.test(dockerfile.env[name] ?? ""),
+  )
+  const others = Object.fromEntries(Object.entries(given).filter(([name]) => !replaced.includes(name)))
   const run = settingsOf(others, web, catalog, absent)
   const ofBuild = `${web.name}: build.args`
   const build = settingsOf(web.build?.args ?? {}, { ...web, name: ofBuild }, catalog, absent)
@@ -58,6 +69,7 @@ export function withSettings(
   return withLeftOut(configured, [
     ...run.leftOut,
     ...build.leftOut,
+    ...leftOutParts(web.name, replaced, "that is for development, unlike the Dockerfile's own"),
     ...leftOutParts(
       web.name,
       files,

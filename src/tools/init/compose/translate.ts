@@ -40,7 +40,13 @@ export async function translate(
     values,
     absent,
   } = withServers(commanded, { project, catalog, running, others, applications })
-  const configured = withSettings(served, web, values, catalog, absent.flatMap(hostsOf))
+  const configured = withSettings(served, {
+    web,
+    dockerfile,
+    values,
+    catalog,
+    absent: absent.flatMap(hostsOf),
+  })
   const used = [...running, ...others.filter((service) => !absent.includes(service))]
   const plan = withLeftOut(withMounts(configured, project, dockerfile, running), [
     ...used.flatMap((service) => leftOutKeys(service, service === web)),

@@ -23,6 +23,9 @@ export class Mistake extends Error {}
 
 const maxValues = 50_000
 const maxDepth = 50
+/** The sum of the lengths that are parsed to indent values. */
+const maxRepairedCharacters = 300_000
+const indent = " ".repeat(40)
 
 /** Parses each document of a file, with its aliases and merge keys expanded. */
 export function parseTrees(source: string, origin: Origin): readonly Tree[] {
@@ -78,7 +81,7 @@ export function parseTrees(source: string, origin: Origin): readonly Tree[] {
 
   // YAML allows CR alone as a line break, but the parser does not. Its check of keys takes quadratic time.
   const options = { lineCounter: lines, uniqueKeys: false, merge: false, prettyErrors: false }
-  const text = source.replaceAll(/\r\n?/g, "\n")
+  const text = withIndentedValues(source.replaceAll(/\r\n?/g, "\n"))
   return parseAllDocuments(text, options).map((document) => {
     const [error] = document.errors
     const space = error ? text.search(/[:\n] *\u00a0/) : -1
@@ -91,6 +94,23 @@ export function parseTrees(source: string, origin: Origin): readonly Tree[] {
     })
     return treeOf(document.contents, "", 0, 0)
   })
+}
+
+/** Compose accepts a quoted value or a list in brackets whose later lines are not indented, although YAML does not. */
+function withIndentedValues(original: string): string {
+  let text = original
+  for (let budget = maxRepairedCharacters; budget > text.length; budget -= Math.max(text.length, 5_000)) {
+    const [error] = parseAllDocuments(text, { uniqueKeys: false, prettyErrors: false }).flatMap(
+      ({ errors }) => errors,
+    )
+    if (!error) return text
+    const next = text.slice(error.pos[0]).search(/\S/)
+    const at = error.pos[0] + next
+    const startsLine = next >= 0 && /\n *$/.test(text.slice(Math.max(0, at - indent.length), at))
+    if (!startsLine || !/^(Missing closing .quote|Flow \w+ in block)/.test(error.message)) break
+    text = text.slice(0, at) + indent + text.slice(at)
+  }
+  return original
 }
 
 /** Compose reads 1.10 as 1.1, 010 as 8 and 1_000 as 1000, and keeps every digit of a long integer. */

@@ -52,9 +52,9 @@ function explained(
   plan: Plan,
   { app, isIsolated, isConfined, project }: Context,
 ): string {
-  // The log of an image's build names every file that it copies.
-  const settings =
-    outcome.kind === "build-failed" && isImage(plan) ? undefined : missingSettings(project, log)
+  // The log of an image's build names every file that it copies, so it is no evidence.
+  if (outcome.kind === "build-failed" && isImage(plan)) return problem
+  const settings = missingSettings(project, log)
   if (settings !== undefined) return settings
   if (log.includes(committedHost))
     return "a committed .env file overrides the database's address. Remove that line from the file, or let variables take precedence over it"

@@ -31,7 +31,6 @@ export function withConfiguration(project: Project, plan: Plan, database?: strin
   // A front end's variables are part of the image.
   const expected = expectedVariables(catalog).filter((name) => !(imageOf(plan) && publicVariable.test(name)))
   const inlined = expected.filter((name) => plan.buildConfig?.includes(name))
-  const { buildConfig = [] } = plan
   if (isStatic(plan)) return { ...plan, variables: inlined }
   const source = sourceOf(scope, scope.files)
   const mode = productionMode(catalog, source, plan.env.NODE_ENV !== undefined)
@@ -45,7 +44,6 @@ export function withConfiguration(project: Project, plan: Plan, database?: strin
     ...plan,
     env: { ...mode, ...plan.env },
     buildEnv: loadsSettings ? { ...mode, ...plan.buildEnv } : plan.buildEnv,
-    buildConfig,
     variables: union(
       plan.variables,
       expected,
@@ -59,7 +57,7 @@ export function withConfiguration(project: Project, plan: Plan, database?: strin
   const stored = required.filter((name) =>
     variableNamed(catalog, name).reads.some(({ isOfBuild }) => isOfBuild),
   )
-  const ofBuild = union(buildConfig, loadsSettings ? required : stored)
+  const ofBuild = union(plan.buildConfig, loadsSettings ? required : stored)
   return attributed(plan, { ...configured, buildConfig: ofBuild }, "the code")
 }
 

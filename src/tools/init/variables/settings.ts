@@ -30,7 +30,7 @@ export const isConfidential = (name: string, value: string): boolean =>
     !aboutSecret.test(name) &&
     !/(USER(NAME)?|UR[LI]|FILE|PATH|DIR|ID)$|PUBLIC|KEYCLOAK_(?!.*(SECRET|PASS))/i.test(name) &&
     !/^(true|false|yes|no|on|off|\d{1,3})$/i.test(value)) ||
-  /:\/\/[^/@]*:[^/@]+@|\b(password|pwd|token|secret|key)=./i.test(value)
+  /:\/\/[^/@]*:[^/@]+@|\b(password|pwd|token|secret|key)(=.|" ?: ?"[^"])/i.test(value)
 
 export function kindOf({
   name,

@@ -1,6 +1,6 @@
 // Decides which of the other services the application needs.
 
-import type { Plan } from "../plan.ts"
+import { type Plan, variablesToSet } from "../plan.ts"
 import type { Project } from "../project.ts"
 import type { Catalog } from "../variables/catalog.ts"
 import { isConfidential } from "../variables/settings.ts"
@@ -54,9 +54,14 @@ export function withServers(base: Plan, setting: Setting): Served {
         values,
         absent: [...absent, service],
       }
+    // Only one service may set a variable.
+    const taken = [
+      ...variablesToSet(plan),
+      ...imageServices.flatMap(({ variables }) => Object.keys(variables)),
+    ]
     const { use, image, claimed, leftOut } = translateServer(service, {
       project,
-      catalog,
+      catalog: catalog.filter(({ name }) => !taken.includes(name)),
       variables: textsOf(values),
       uses,
     })

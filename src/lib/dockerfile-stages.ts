@@ -11,6 +11,7 @@ export type StageSettings = {
   readonly command: Instruction | undefined
   readonly workingFolder: string
   readonly env: Readonly<Record<string, string>>
+  readonly user: string | undefined
   readonly exposesPort: boolean
   /** Absolute paths that VOLUME names, and those that it creates or sets a variable to. */
   readonly volumes: readonly string[]
@@ -61,6 +62,7 @@ export function settingsOfStage(instructions: readonly Instruction[], at: number
     command: all("CMD").at(-1),
     workingFolder,
     env,
+    user: all("USER").at(-1)?.words[0],
     exposesPort: all("EXPOSE").length > 0,
     volumes: absolute(all("VOLUME").flatMap(({ words }) => words)),
     folders: absolute([...created, ...named]),

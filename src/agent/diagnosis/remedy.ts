@@ -102,7 +102,7 @@ function imageWriteRemedy({ path, isFolder }: ReadOnly, hasPrivateLayer: boolean
 function readOnlyRemedy(cause: ReadOnly): string {
   if (buildOutput.test(cause.path ?? ""))
     return `A release is read-only, and ${cause.path} is a package or build output; move the step that writes it to build.command`
-  const found = folderToAdd(cause, false)
+  const found = folderToAdd(cause)
   if (found) return `A release is read-only; add to immunity.yaml: run: { ${found.kind}: [${found.folder}] }`
   return cause.path === undefined
     ? "A release is read-only; add the folder that it writes to run.data (kept) or run.writable (discarded) in immunity.yaml"
@@ -110,19 +110,11 @@ function readOnlyRemedy(cause: ReadOnly): string {
 }
 
 /** The folder that makes a path writable; undefined if that would be the whole application, or outside of it. */
-export function folderToAdd(
-  { path = "", isFolder }: ReadOnly,
-  isImage: boolean | undefined,
-): ReturnType<typeof folderByName> {
-  const isAbsolute = path.startsWith("/")
+function folderToAdd({ path = "", isFolder }: ReadOnly): ReturnType<typeof folderByName> {
   const folders = path.split("/").slice(0, isFolder ? undefined : -1)
   const folder = folders.join("/")
-  if (path.startsWith("../") || (isAbsolute && !isImage) || folder === "" || buildOutput.test(path))
-    return undefined
-  const named = folderByName(folders)
-  if (named && named.folder !== "/var") return named
-  // A file directly in a folder such as /app lies among the code.
-  return isAbsolute && !isFolder && folders.length < 3 ? undefined : { folder, kind: "data" }
+  if (/^(\.\.)?\//.test(path) || folder === "" || buildOutput.test(path)) return undefined
+  return folderByName(folders) ?? { folder, kind: "data" }
 }
 
 /** Why connections to an instance fail although it listens. */

@@ -71,9 +71,9 @@ it.skipIf(lacks("postgresql"))(
   async () => {
     const { output, connections, dir } = await outputOf(
       `psql '${connectionStandIn("postgresql", "url")}?sslmode=require' -Atc 'select current_database()'
-psql -h localhost -U owner shop -Atc 'select id from orders'
+psql -h localhost -U owner shop -qAtc '${sql} select id from orders'
 psql -U owner shop -Atc 'select id + 1 from orders'`,
-      { name: "postgresql", databases: ["shop", 'not"; valid'], users: ["owner"], sql },
+      { name: "postgresql", databases: ["shop", 'not"; valid'], users: ["owner"] },
     )
     expect(output).toBe("throwaway\n7\n8")
     expect(connections).toContainEqual({ service: "postgresql", isAtStandIn: true })
@@ -83,8 +83,8 @@ psql -U owner shop -Atc 'select id + 1 from orders'`,
 )
 
 it.skipIf(lacks("mysql"))("has MySQL, which accepts any user", async () => {
-  const script = `mariadb --no-defaults --skip-ssl -h ${serviceHost} -u owner -psecret throwaway -Ne 'select id from orders'`
-  expect((await outputOf(script, { name: "mysql", sql })).output).toBe("7")
+  const script = `mariadb --no-defaults --skip-ssl -h ${serviceHost} -u owner -psecret throwaway -Ne '${sql} select id from orders'`
+  expect((await outputOf(script, { name: "mysql" })).output).toBe("7")
 })
 
 it.skipIf(lacks("mongodb"))("has MongoDB", async () => {

@@ -41,10 +41,12 @@ export function withMounts(
   const targets = (kind: string): readonly string[] =>
     union(placed.flatMap(({ placement, target }) => (placement.kind === kind ? target : [])))
   const file = pathText(posix.join(dockerfile.context, imageOf(plan)?.dockerfile ?? ""))
+  // A mounted folder belongs to the developer, who usually has the ID of the image's user.
+  const owner = dockerfile.user === undefined ? "" : `--chown=${dockerfile.user} `
   const copies = union(
     placed.flatMap(({ placement, source = "", target }) =>
       placement.kind === "copied" || placement.kind === "seeded"
-        ? `COPY ${JSON.stringify([posix.relative(dockerfile.context, source), target])}`
+        ? `COPY ${owner}${JSON.stringify([posix.relative(dockerfile.context, source), target])}`
         : [],
     ),
   ).map((line): Step => ({ run: `printf '\\n%s\\n' ${shellQuoted(line)} >>${file}` }))

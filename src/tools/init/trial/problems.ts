@@ -16,7 +16,7 @@ export function problemOf(outcome: Outcome, isImage: boolean): string | undefine
     case "not-listening":
       return (
         (outcome.sockets && listeningProblem(outcome.sockets, isImage)) ??
-        "it runs, but does not listen on $PORT. For a worker, set run.health: none and remove listen"
+        "it did not listen on $PORT before it became idle or three minutes had passed. If it serves no HTTP, set run.health: none and remove listen"
       )
     default: {
       if (outcome.site?.imageProblem && !outcome.site.health)

@@ -77,7 +77,7 @@ export function declarationsOf(plan: Uses): readonly Declaration[] {
   })
 }
 
-export function templateOf({ name, expectsTls }: ServiceUse, variable: ConnectionVariable): string {
+function templateOf({ name, expectsTls }: ServiceUse, variable: ConnectionVariable): string {
   const { part, scheme = name, endsWith, index } = variable
   const { template } = variable
   if (template !== undefined)

@@ -77,8 +77,9 @@ export async function runGateway(
 
 /** Gives the server that shares this network a socket in a folder, and creates `ready` there once it listens. */
 export async function runBridge(folder: string, host: string, port: number): Promise<void> {
+  // The image of PostgreSQL trusts 127.0.0.1, so a wrong password would fail only in production.
   await listen(`${folder}/${declaredSocket}`, async (client) =>
-    splice(client, connect({ host, port, allowHalfOpen: true })),
+    splice(client, connect({ host, port, localAddress: host, allowHalfOpen: true })),
   )
   for (; ; await setTimeout(100)) {
     const attempt = connect(port, host)

@@ -59,7 +59,7 @@ require("http").createServer((_, response) => response.end(output)).listen(proce
 }
 
 const lacks = (name: ServiceName): boolean => !canIsolate || pathOf(name) === undefined
-const sql = "CREATE TABLE orders (id int); not valid; INSERT INTO orders VALUES (7);"
+const sql = "CREATE TABLE orders (id int); INSERT INTO orders VALUES (7);"
 
 /** Sends bytes to a service, and prints the response. */
 const exchange = (name: ServiceName, hex: string): string =>

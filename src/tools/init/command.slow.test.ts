@@ -111,7 +111,9 @@ it.each([
   const manifest = { scripts: { start: "vite", build: "vite build" }, devDependencies: { vite: "8" } }
   writeFileSync(join(folder, "package.json"), JSON.stringify(manifest))
   const output = await immunity(folder, "init").finally(() => vi.unstubAllEnvs())
-  expect(fileIn(folder)).toMatch(/npm run build.*\nstatic: "dist"\nrun:\n {2}config: env.*keepFor: 1h/s)
+  expect(fileIn(folder)).toMatch(
+    /npm run build.*\nstatic: "dist" {3}# from package.json\nrun:\n {2}config: env.*keepFor: 1h/s,
+  )
   expect(fileIn(folder).includes("browser: { pages: [/] }")).toBe(state === "installed")
   expect(output.includes("install Chromium")).toBe(state === "missing")
 })

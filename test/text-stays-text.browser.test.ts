@@ -326,10 +326,10 @@ describe("user-supplied text stays text", () => {
         test: text,
       }
       const { app, start, run, build, test } = parse(pipelineFile({ ...described, ports: [1, 2] }))
-      expect({ app, start, run, build: build.command, test }).toEqual({
+      expect({ app, start, run, build: build?.command, test }).toEqual({
         app: text,
         start: text,
-        build: text,
+        build: text || undefined, // An empty step is no command.
         test: text,
         run: { health: expect.objectContaining({ path: text }), env: { KEY: text } },
       })

@@ -90,7 +90,7 @@ function planOf(
           variables: variables.map(([key, template]) => ({ name: key, part: "url", template })),
         }
   })
-  // A disposable server stands in for each one that the configuration leads to.
+  // Each server that the configuration names is replaced by a disposable one.
   const external = servicesOf(scope, catalog)
     .filter(
       (use) =>

@@ -7,7 +7,7 @@ export type Flag = "from" | "service" | "dockerfile" | "database" | "data"
 export type Question = {
   readonly flag: Flag
   readonly text: string
-  /** The best guess comes first. If it `isOpen`, any text is an answer. */
+  /** The most likely choice comes first. If the question `isOpen`, any other text is accepted too. */
   readonly options: readonly [string, ...string[]]
   readonly isOpen?: boolean
   /** The first option is clearly right, so only the flag chooses another. */

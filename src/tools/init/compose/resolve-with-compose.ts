@@ -42,7 +42,7 @@ export const installedCompose =
     }
   }
 
-/** The plugin behind `docker compose` also runs by itself. */
+/** The plugin that implements `docker compose` can also run without Docker. */
 const findCompose = (): string | undefined =>
   [
     join(process.env.DOCKER_CONFIG ?? join(homedir(), ".docker"), "cli-plugins"),

@@ -22,8 +22,9 @@ export type Subject =
   | { readonly kind: "lease-uncertain" }
   | { readonly kind: "journal-unreadable" }
   | { readonly kind: "turn-failed" }
-  // The repository
-  | { readonly kind: "source-unreadable" }
+  // The repository. `successor`: its default branch, if the branch that is deployed does not exist.
+  | { readonly kind: "source-unreadable"; readonly successor?: string | undefined }
+  | { readonly kind: "checks-unreadable" }
   | { readonly kind: "polling-delayed" }
   // Servers and routers. `isUsed`: the application has instances or routes there, or may place instances there.
   | { readonly kind: "server-unreachable"; readonly server: ServerName; readonly isUsed: boolean }
@@ -112,6 +113,8 @@ export function labelOf(subject: Subject): string {
       return "turn"
     case "source-unreadable":
       return "source"
+    case "checks-unreadable":
+      return "checks"
     case "polling-delayed":
       return "commits"
     case "server-unreachable":

@@ -88,6 +88,7 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
     case "disk-full":
     case "journal-unreadable":
     case "source-unreadable":
+    case "checks-unreadable":
     case "requests-failing":
     case "requests-succeeding":
     case "awaiting-use":

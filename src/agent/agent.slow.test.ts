@@ -126,6 +126,39 @@ describe("the agent", () => {
   const release = (id: string) => agent.releaseInstance(fence, id, 0, signal)
   const stop = (id: string) => agent.stopInstance(fence, id, 1_000, signal)
 
+  it("reports a worker that it had to kill, and no instance that exits in time or has no work left", async () => {
+    const stubborn = `node -e 'process.on("SIGTERM", () => {}); console.log("working"); require("./server.js")'`
+    const worker = { health: { ...health, runs: true } } as const
+    const instances = {
+      "papi-1": { ...worker, start: stubborn },
+      "papi-2": worker,
+      "papi-3": { start: stubborn },
+    }
+    for (const [id, run] of Object.entries(instances)) {
+      await start(id, run)
+      if ("start" in run)
+        await until("its handler", () =>
+          readFileSync(join(dir, "logs", `${id}.log`), "utf8").includes("working"),
+        )
+      await release(id)
+      await agent.stopInstance(fence, id, "start" in run ? 200 : slowMinute, signal)
+    }
+    expect((await agent.observe(["papi"], signal)).interventions).toMatchObject([
+      { cause: "killed", command: stubborn, limit: 200, count: 1 },
+    ])
+    expect((await agent.observe(["other"], signal)).interventions).toEqual([])
+  })
+
+  it("counts the writes that a read-only release refuses, with the key to add", async () => {
+    const line = "Error: EROFS: read-only file system, open 'uploads/a.png'"
+    await start("papi-1", { start: `for i in 1 2 3; do echo "${line}"; done; exec node server.js` })
+    await becomes("papi-1", "ready")
+    const found = await until("the report", async () => (await agent.observe(["papi"], signal)).interventions)
+    expect(found).toMatchObject([
+      { cause: "write-refused", count: 3, remedy: expect.stringContaining("data: [uploads]") },
+    ])
+  })
+
   describe("with secrets", () => {
     const values = {
       DATABASE_URL: { plain: "postgres://app:s3cret-pw@db/shop" },

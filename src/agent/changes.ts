@@ -42,6 +42,7 @@ function essence({
   groups = [],
   services = [],
   unkeptFiles = [],
+  interventions = [],
   jobs,
   backups,
   router,
@@ -64,6 +65,7 @@ function essence({
   } of instances)
     add(app, [id, state, address, exit, differences, warnings, crashes, leaving, lacksConnections])
   for (const one of [...groups, ...services, ...unkeptFiles]) add(one.app, one)
+  for (const { app, cause, count } of interventions) add(app, [cause, count])
   for (const { app, id, state, outcome, queued } of jobs) add(app, [id, state, outcome, queued])
   for (const [app, { epoch, routes }] of Object.entries(router?.apps ?? {}))
     add(app, [epoch, routes, routerProblem])

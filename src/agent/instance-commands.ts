@@ -1,3 +1,4 @@
+import { formatDuration } from "../core/model/durations.ts"
 import type { InstanceSpec } from "../core/state/effects.ts"
 import { SerialQueue } from "../lib/serial-queue.ts"
 import type { Agent, AgentResult } from "../ports/agent.ts"
@@ -73,7 +74,12 @@ export function instanceCommands(
       return refused(`${id} is not released by the router and may still be serving requests`)
     monitor.expectExit(id)
     await compute.stop(id, graceMs, AbortSignal.timeout(graceMs + 10_000))
-    if (known) log?.info(logFields(known.app, known.spec), "an instance was stopped")
+    if (known && compute.wasKilled?.(id)) {
+      const message = `an instance was killed, because it did not exit within its drain of ${formatDuration(graceMs)}`
+      log?.warn(logFields(known.app, known.spec), message)
+      // The router has seen a web instance finish its requests. Nobody knows what a worker was doing.
+      if (known.spec.run.health.runs) monitor.kills.add(known, "killed", graceMs)
+    } else if (known) log?.info(logFields(known.app, known.spec), "an instance was stopped")
     await launcher.remove(id)
     monitor.forget(id)
     return { kind: "done" }

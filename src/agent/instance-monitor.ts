@@ -1,11 +1,13 @@
 import { join } from "node:path"
 import { lostExit } from "../core/instances/lost-exit.ts"
+import type { InstanceIntervention } from "../core/model/interventions.ts"
 import type { InstanceSpec } from "../core/state/effects.ts"
 import type { AgentInstance } from "../ports/agent.ts"
 import type { RunningInstance } from "../ports/compute.ts"
 import type { AgentContext } from "./agent-context.ts"
 import { Explanations } from "./diagnosis/explanations.ts"
 import { subjectOf } from "./diagnosis/remedy.ts"
+import { concerning, RecentKills } from "./instance-interventions.ts"
 import { logFields } from "./instance-launcher.ts"
 import { allJobs } from "./job-commands.ts"
 import { LogRetention } from "./log-retention.ts"
@@ -21,6 +23,7 @@ const workerStartUpMs = 60_000
 
 /** Watches the health, memory and logs of instances, even when no control plane is polling. */
 export class InstanceMonitor {
+  readonly kills: RecentKills
   readonly #context: AgentContext
   readonly #explanations: Explanations
   readonly #logs: LogRetention
@@ -34,6 +37,7 @@ export class InstanceMonitor {
 
   constructor(context: AgentContext) {
     this.#context = context
+    this.kills = new RecentKills(context.clock)
     this.#explanations = new Explanations(context)
     this.#logs = new LogRetention(join(context.dir, "logs"), (id) =>
       allJobs(context).some((job) => job.id === id),
@@ -77,6 +81,18 @@ export class InstanceMonitor {
       ...(this.#explanations.lacksConnections(instance.id) && { lacksConnections: true }),
       ...this.#watch(instance),
     }))
+  }
+
+  /** The recent kills, and the refused writes that `describe` has found in the logs of these instances. */
+  interventions(instances: readonly RunningInstance[]): readonly InstanceIntervention[] {
+    const { state, clock } = this.#context
+    const writes = instances.flatMap(({ id }): readonly InstanceIntervention[] => {
+      const [known, refused] = [state.spec(id), this.#explanations.refusedWritesOf(id)]
+      return known && refused
+        ? [{ ...concerning(known), ...refused, cause: "write-refused", lastAt: clock.now() }]
+        : []
+    })
+    return [...this.kills.list(), ...writes]
   }
 
   /** Includes the members of groups. */
@@ -196,8 +212,12 @@ export class InstanceMonitor {
     const reason = memoryExceeded(memory, spec.run.memory)
     if (reason === undefined || this.#outOfMemory.has(id)) return
     this.#outOfMemory.set(id, reason)
-    // If the instance could not be stopped, the next check tries again.
-    this.#context.compute.stop(id, 0, AbortSignal.timeout(10_000)).catch(() => this.#outOfMemory.delete(id))
+    const app = this.#context.state.spec(id)?.app ?? ""
+    this.#context.compute.stop(id, 0, AbortSignal.timeout(10_000)).then(
+      () => this.kills.add({ app, spec }, "memory-limit", spec.run.memory),
+      // The next check tries again.
+      () => this.#outOfMemory.delete(id),
+    )
   }
 }
 

@@ -95,6 +95,7 @@ async function observe(
   ])
   const instances = [...(await monitor.describe(running)), ...(managed?.instances ?? [])]
   const unkeptFiles = compute.unkeptFiles?.() ?? []
+  const interventions = monitor.interventions(running)
   const disk = statfsSync(context.dir)
   return {
     server: context.server,
@@ -104,6 +105,7 @@ async function observe(
     ...(context.services && { services: context.services.list() }),
     ...(appsWithData.length > 0 && { appsWithData }),
     ...(unkeptFiles.length > 0 && { unkeptFiles }),
+    ...(interventions.length > 0 && { interventions }),
     jobs: allJobs(context),
     ...routing,
     ...(context.backups?.report && { backups: context.backups.report }),

@@ -3,6 +3,7 @@ import { drillDeadline } from "./drills/drill.ts"
 import { hookEffects } from "./hooks/hook-effects.ts"
 import { hookTimes } from "./hooks/hooks.ts"
 import { spentAt } from "./instances/cost-budget.ts"
+import { drainOf, graceOf } from "./instances/drain.ts"
 import { diversionIn } from "./instances/experiment-traffic.ts"
 import { groupEffects } from "./instances/group-effects.ts"
 import { groupOf, membersDueAt } from "./instances/groups.ts"
@@ -141,11 +142,11 @@ function instanceEffects(app: Application, instance: Instance, place: Region): r
       ? runInDrill(rollout.policy.run)
       : runPolicyOf(rollout.policy, typeOf(instance))
   if (instance.retired && !instance.released)
-    return [{ kind: "release-instance", server, instance: id, drain: run.drain }]
+    return [{ kind: "release-instance", server, instance: id, drain: drainOf(app, place, instance, rollout) }]
   if (instance.group) return []
   if (!instance.retired)
     return [{ kind: "start-instance", instance: instanceSpec(release, rollout.region, instance, run) }]
-  return [{ kind: "stop-instance", server, instance: id, grace: run.drain }]
+  return [{ kind: "stop-instance", server, instance: id, grace: graceOf(app, place, instance, rollout) }]
 }
 
 /** IMMUNITY_DRILL tells an application not to act on its own, for instance not to take jobs from a queue. */

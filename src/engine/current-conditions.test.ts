@@ -52,7 +52,7 @@ it("unpacks nothing for an application without conditions, because lists ask abo
   }
   const parts = { clock: { now: () => 0 }, killed: () => false }
   const shared = { parts, leases: {}, budget: { slower: () => undefined } }
-  const userErrors = { of: () => new Map() }
+  const userErrors = { of: () => new Map(), interventions: () => [] }
   expect(currentConditions("papi", loop as never, shared as never, userErrors as never)).toEqual([])
   expect(unpacked).toEqual([])
 })

@@ -26,7 +26,12 @@ export function currentConditions(
   if (!loop) return controlPlane
   const recorded = withoutConsequences(loop.conditions.all)
   const routers = ofKind(recorded, "router-degraded", "routes-unknown")
-  const known = [...recorded, ...controlPlane, ...errorConditions(app, loop, userErrors)]
+  const known = [
+    ...recorded,
+    ...controlPlane,
+    ...errorConditions(app, loop, userErrors),
+    ...userErrors.interventions(app),
+  ]
   if (routers.length === 0 && loop.isClusterUneventful) return known
   // Each access unpacks the view of an idle application.
   const { cluster } = loop

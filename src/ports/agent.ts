@@ -11,6 +11,7 @@ import type {
   ReleaseId,
   ServerName,
 } from "../core/model/ids.ts"
+import type { InstanceIntervention } from "../core/model/interventions.ts"
 import type { ProtectionReport } from "../core/model/protection.ts"
 import type { ServiceFacts, ServiceSpec } from "../core/model/services.ts"
 import type { SessionRequest, SessionResponse } from "../core/model/session.ts"
@@ -87,6 +88,8 @@ export type Observed = {
   readonly appsWithData?: readonly AppName[] | undefined
   /** Absent if there are none. */
   readonly unkeptFiles?: readonly UnkeptFiles[] | undefined
+  /** Instances that it has killed recently, and refused writes of running ones; absent if there are none. */
+  readonly interventions?: readonly InstanceIntervention[] | undefined
   /** Absent if it cannot run services. */
   readonly services?: readonly AgentService[] | undefined
   /** Tests of a group can run as tasks. */

@@ -101,6 +101,8 @@ export interface Compute {
    * already exited, waits for the rest of its log.
    */
   stop(id: InstanceId, grace: Duration, signal: AbortSignal): Promise<void>
+  /** Whether `stop` had to kill it when its grace ended; known until it is forgotten. Absent: it cannot be told. */
+  wasKilled?(id: InstanceId): boolean
   /** The streams of a task that was started with a `session`. Absent: it has no input, and writes a log. */
   streams?(id: InstanceId): TaskStreams | undefined
   list(signal: AbortSignal): Promise<readonly RunningInstance[]>

@@ -1,4 +1,5 @@
 import type { InstanceId } from "../core/model/ids.ts"
+import type { Intervention } from "../core/model/interventions.ts"
 import type { Histogram } from "../core/model/measurement.ts"
 import type { EndpointCounts } from "../core/model/signals.ts"
 import type { Instant } from "../core/model/time.ts"
@@ -72,6 +73,8 @@ export type RouterCounters = {
         readonly popular?: readonly AnonymousRequest[] | undefined
         /** With `sticky: address`: the address from which all recent requests came. */
         readonly onlyClient?: string | undefined
+        /** Requests that the router ended or refused, by its own clock. A cause may be listed several times. */
+        readonly interventions?: readonly Intervention[] | undefined
         /** All requests, where pools lack those that the router itself refused. */
         readonly all?: Pick<Counters, "requests" | "bad"> | undefined
         /** Where counters arrive late: the time up to which they are complete, and why they are overdue. */

@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer as createRawServer, type Socket
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { onTestFinished } from "vitest"
+import type { Intervention } from "../core/model/interventions.ts"
 import { PortRange } from "../lib/port-range.ts"
 import type { Fence, PoolTable, RouteTable } from "../protocol/route-table.ts"
 import type { CountersJson, MirrorStats, UseJson } from "../protocol/router.ts"
@@ -44,6 +45,7 @@ export type SeenStats = {
         readonly own: Readonly<Record<string, number>>
         readonly fellBack: Readonly<Record<string, number>>
         readonly mirror?: MirrorStats
+        readonly interventions?: readonly Intervention[]
         readonly uses?: readonly UseJson[]
       }
     >

@@ -1,3 +1,4 @@
+import type { InstanceIntervention } from "../../core/model/interventions.ts"
 import type { Exit } from "../../core/state/events.ts"
 import type { AgentInstance } from "../../ports/agent.ts"
 import type { Clock } from "../../ports/clock.ts"
@@ -6,7 +7,7 @@ import type { InstanceSecrets } from "../instance-secrets.ts"
 import { logPath } from "../job-records.ts"
 import { readLogEnd } from "../log-file.ts"
 import { type Cause, causesIn, type Diagnosis, diagnose } from "./diagnose.ts"
-import { explanationOf, isAddress, listeningProblem, type Subject } from "./remedy.ts"
+import { explanationOf, isAddress, listeningProblem, remedyFor, type Subject } from "./remedy.ts"
 
 export type Explained = Pick<RunningInstance, "id" | "state" | "exit"> &
   Subject & {
@@ -25,7 +26,13 @@ type Parts = {
 }
 
 type InstanceHealth = "ended" | "unhealthy" | "healthy"
-type Explanation = { readonly text: string; readonly hasRemedy: boolean; readonly cause?: Cause | undefined }
+type RefusedWrites = Pick<InstanceIntervention, "count" | "remedy">
+type Explanation = {
+  readonly text: string
+  readonly hasRemedy: boolean
+  readonly cause?: Cause | undefined
+  readonly refusedWrites?: RefusedWrites | undefined
+}
 type Entry = Pick<Explained, "logSize"> & {
   readonly health: InstanceHealth
   readonly at: number
@@ -83,7 +90,9 @@ export class Explanations {
     const health = healthOf(one)
     // A warning stays after its line has left the end of the log.
     const warning = health === "healthy" ? this.#lastOf(one)?.found : undefined
-    const found = warning ?? (await this.#explain(one, health).catch(() => undefined))
+    const latest = await this.#explain(one, health).catch(() => undefined)
+    const countOf = (one: Explanation | undefined): number => one?.refusedWrites?.count ?? 0
+    const found = countOf(latest) > countOf(warning) ? latest : (warning ?? latest)
     this.#entries.set(keyOf(one), { health, at, logSize: one.logSize, found })
   }
 
@@ -114,6 +123,11 @@ export class Explanations {
     return found ? [`An instance logged: ${found.text}.`] : []
   }
 
+  /** The most that the end of a healthy instance's log has shown at a time. */
+  refusedWritesOf(id: string): RefusedWrites | undefined {
+    return this.#found({ id }, "healthy")?.refusedWrites
+  }
+
   #found(one: Pick<Explained, "id" | "run">, health: InstanceHealth): Explanation | undefined {
     const entry = this.#entries.get(keyOf(one))
     return entry?.health === health ? entry.found : undefined
@@ -127,14 +141,19 @@ export class Explanations {
     const sockets = health === "unhealthy" ? await this.#parts.compute.listeners?.(id) : undefined
     const misplaced = sockets && listeningProblem(sockets, isImage)
     if (misplaced) return { text: misplaced, hasRemedy: true }
-    const diagnosis = diagnosisIn[health](await this.#logOf(id))
-    return (
-      diagnosis && {
-        text: explanationOf(diagnosis, { app, isImage, hasPrivateLayer }),
-        hasRemedy: diagnosis.cause !== undefined,
-        cause: diagnosis.cause,
-      }
-    )
+    const found = diagnosesIn[health](await this.#logOf(id)).filter((one) => one !== undefined)
+    const writes = found.filter(({ cause }) => cause?.kind === "read-only")
+    const diagnosis = writes[0] ?? found[0]
+    if (!diagnosis) return undefined
+    const { cause } = diagnosis
+    const subject = { app, isImage, hasPrivateLayer }
+    return {
+      text: explanationOf(diagnosis, subject),
+      hasRemedy: cause !== undefined,
+      cause,
+      refusedWrites:
+        cause?.kind === "read-only" ? { count: writes.length, remedy: remedyFor(cause, subject) } : undefined,
+    }
   }
 
   /** The journal cannot be edited, so a log that cannot be masked is not quoted. */
@@ -144,10 +163,10 @@ export class Explanations {
   }
 }
 
-const diagnosisIn: Readonly<Record<InstanceHealth, (log: string) => Diagnosis | undefined>> = {
-  ended: (log) => diagnose(log),
-  unhealthy: (log) => [diagnose(log)].find((diagnosis) => diagnosis?.isError),
-  healthy: (log) => (mayAffectRequests.test(log) ? causesIn(log).find(affectsRequests) : undefined),
+const diagnosesIn: Readonly<Record<InstanceHealth, (log: string) => readonly (Diagnosis | undefined)[]>> = {
+  ended: (log) => [diagnose(log)],
+  unhealthy: (log) => [diagnose(log)].filter((diagnosis) => diagnosis?.isError),
+  healthy: (log) => (mayAffectRequests.test(log) ? causesIn(log).filter(affectsRequests) : []),
 }
 
 const isFailure = (exit: Exit | undefined): boolean => exit !== undefined && exit.code !== 0 && !exit.lost

@@ -29,7 +29,7 @@ export const explanationOf = ({ line, cause }: Diagnosis, subject: Subject): str
 const hasRemedy = ({ kind }: Cause, { isBuild, isImage }: Subject): boolean =>
   !isBuild || (!isImage && kind !== "read-only")
 
-function remedyFor(cause: Cause, { app, isImage, hasPrivateLayer }: Subject): string {
+export function remedyFor(cause: Cause, { app, isImage, hasPrivateLayer }: Subject): string {
   switch (cause.kind) {
     case "read-only":
       return isImage ? imageWriteRemedy(cause, hasPrivateLayer) : readOnlyRemedy(cause)

@@ -1,4 +1,5 @@
 import type { GroupId, InstanceId, JobId, RegionName, RolloutNumber, ServerName } from "../model/ids.ts"
+import type { InterventionCause } from "../model/interventions.ts"
 import { unreachable } from "../model/unreachable.ts"
 
 /** Something that the engine observes now. Unlike an event, it is not stored, and it ends with its cause. */
@@ -13,6 +14,9 @@ export type Condition = Subject & {
 
 /** An instance or a managed group. `rollout` names its pool, and is undefined for a drill's or an unknown one. */
 type OfInstance = { readonly instance: InstanceId | GroupId; readonly rollout: RolloutNumber | undefined }
+
+/** `errors`: users are being turned away. `problem`: work was lost. `note`: shown in any state, without an alert. */
+export type InterventionLevel = "errors" | "problem" | "note"
 
 /** The kind of a condition, and the thing that it concerns. */
 export type Subject =
@@ -61,6 +65,14 @@ export type Subject =
   | { readonly kind: "release-command-suspected"; readonly region: RegionName }
   | { readonly kind: "region-unreachable"; readonly region: RegionName }
   | { readonly kind: "responses-unreadable" }
+  // Immunity itself has ended or refused the application's work. `advice` names the setting.
+  | {
+      readonly kind: "intervention"
+      readonly region: RegionName
+      readonly cause: InterventionCause
+      readonly level: InterventionLevel
+      readonly advice: string
+    }
   | { readonly kind: "certificate-missing"; readonly host: string }
   | { readonly kind: "certificate-expiring"; readonly host: string }
 
@@ -87,6 +99,8 @@ export function isProblem(condition: Condition): boolean {
       return false
     case "server-unreachable":
       return condition.isUsed
+    case "intervention":
+      return condition.level !== "note"
     case "start-failed":
     case "stop-failed":
     case "drain-failed":
@@ -172,6 +186,8 @@ export function labelOf(subject: Subject): string {
       return `unreachable ${subject.region}`
     case "responses-unreadable":
       return "answers"
+    case "intervention":
+      return `${subject.cause} ${subject.region}`
     case "certificate-missing":
       return `no certificate ${subject.host}`
     case "certificate-expiring":

@@ -163,3 +163,21 @@ it("keeps the original when its server returns before the replacement has proved
   world.turn(0)
   expect(world.instances("prod").find(({ id }) => id === ids[0])).toMatchObject({ retired: undefined })
 })
+
+it.each(["one-at-a-time", "recreate"] as const)(
+  "lets a request block an instance for as long as timeouts.response allows (%s)",
+  (strategy) => {
+    const { world, ids } = failing(
+      oneRegion({ timeouts: { response: 300_000 } }, { size: 1, strategy }),
+      true,
+    )
+    world.turns(80)
+    expect(statesOf(world)).toEqual(strategy === "recreate" ? ["unready"] : ["unready", "ready"])
+    world.recover(ids[0] ?? "")
+    world.settle()
+    expect([idsOf(world), world.state.rollouts[1]?.crashes]).toEqual([ids, 0])
+    world.fail(ids[0] ?? "", true)
+    world.turns(290)
+    expect([statesOf(world), idsOf(world).includes(ids[0] ?? "")]).toEqual([["ready"], false])
+  },
+)

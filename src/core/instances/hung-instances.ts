@@ -5,12 +5,15 @@ import type { Application, Instance, Region } from "../state/application.ts"
 import { originalOf, stableIn, webInstances } from "../state/places.ts"
 import { isSingleton, sizeOf, web } from "../state/process-types.ts"
 import { attemptInterval, nextReplacementAt } from "../state/replacements.ts"
+import type { Rollout } from "../state/rollout.ts"
 import { requestInstance, retire } from "./instances.ts"
 import { instancesOf, readyCount, stepOf, wantedCount } from "./pool-sizes.ts"
 import { isLeft } from "./servers.ts"
 import { isLeaving } from "./traffic.ts"
 
 const defaultReplaceAfter: Duration = 30_000
+/** A singleton's region is down while it hangs, so a long `timeouts.response` is honoured only this far. */
+const longestBlockedSingleton: Duration = 10 * 60_000
 
 /**
  * Replaces web instances that keep failing their health check. A replacement starts first and has to prove healthy,
@@ -50,7 +53,7 @@ export function replacementDueAt(
 ): Instant | undefined {
   const rollout = app.rollouts[pool]
   if (state !== "unready" || !rollout || condemned || retired || isLeft(app, server)) return undefined
-  const { replaceAfter = defaultReplaceAfter } = rollout.policy.run.health
+  const { replaceAfter = replaceAfterOf(rollout) } = rollout.policy.run.health
   // Maintenance and migrations make healthy instances fail, and a halted release stays as it is for inspection.
   if (replaceAfter === "never" || region.maintenance || app.releaseJob || isLeaving(rollout)) return undefined
   if (!wantedCount(app, region, rollout, web)) return undefined
@@ -71,15 +74,20 @@ export function replacementDueAt(
   return Math.max(unreadyAt + replaceAfter, nextReplacementAt(rollout))
 }
 
+/** A singleton has to stop before it is replaced, which would cut the request that blocks it. */
+const replaceAfterOf = (rollout: Rollout): Duration =>
+  isSingleton(rollout, web)
+    ? Math.max(defaultReplaceAfter, Math.min(rollout.policy.timeouts?.response ?? 0, longestBlockedSingleton))
+    : defaultReplaceAfter
+
 /** When `replaceHungInstances` may have to act without an event. */
 export const replacementTimes = (app: Application, region: Region): readonly Instant[] =>
   webInstances(region).flatMap((instance) => {
     const original = originalOf(region, instance)
-    return (
-      (original
-        ? (provenAt(app, instance) ?? givenUpAt(app, instance, original))
-        : replacementDueAt(app, region, instance, true)) ?? []
-    )
+    const times = original
+      ? [provenAt(app, instance) ?? givenUpAt(app, instance, original), requestsTimedOutAt(app, original)]
+      : [replacementDueAt(app, region, instance, true)]
+    return times.filter((at) => at !== undefined)
   })
 
 /** Keeps one of the two instances once it is clear which; returns whether it was. */
@@ -88,7 +96,8 @@ function finishReplacement(draft: Draft, region: Region, replacement: Instance, 
   if (original.state === "ready") retire(draft, region, replacement, `${original.id} has recovered`)
   else if (replacement.state === "unready")
     retire(draft, region, replacement, "it fails its health check too")
-  else if (hasPassed(provenAt(draft.state, replacement))) countAsCrashed(draft, region, original)
+  else if (hasPassed(provenAt(draft.state, replacement)) && !mayBeBlocked(draft, original))
+    countAsCrashed(draft, region, original)
   // An instance that does not respond yet may still be starting, and has until the region's deadline.
   else if (
     hasPassed(givenUpAt(draft.state, replacement, original)) &&
@@ -97,6 +106,16 @@ function finishReplacement(draft: Draft, region: Region, replacement: Instance, 
     countAsCrashed(draft, region, replacement)
   else return false
   return true
+}
+
+/** An instance that responds to nothing may be working on a request, until all of its requests have timed out. */
+const mayBeBlocked = ({ state, at, unresponsive }: Draft, instance: Instance): boolean =>
+  unresponsive.has(instance.id) && at < (requestsTimedOutAt(state, instance) ?? 0)
+
+/** Undefined with the default timeout, which ends before a replacement has started and the original has drained. */
+function requestsTimedOutAt({ rollouts }: Application, { pool, unreadyAt }: Instance): Instant | undefined {
+  const timeout = rollouts[pool]?.policy.timeouts?.response
+  return timeout === undefined || unreadyAt === undefined ? undefined : unreadyAt + timeout
 }
 
 function countAsCrashed(draft: Draft, region: Region, instance: Instance): void {

@@ -9,6 +9,7 @@ import { keepsCommit, stableIn } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import { configurationBase, isSound, newestCommit, releaseOf } from "../state/soundness.ts"
 import { clause, type Description, joinSentences, type Situation } from "./description.ts"
+import { interventionNotes } from "./interventions.ts"
 import { activeRollouts } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
 import { unappliedChanges } from "./services.ts"
@@ -26,6 +27,7 @@ export function notesOn(situation: Situation, headline: Description): readonly s
     ...postponedCommit(app),
     ...idleAutoscalers(app),
     ...unappliedChanges(app),
+    ...interventionNotes(situation),
     ...ofKind(conditions, "certificate-expiring", "sticky-address-shared").map(({ message }) => message),
   ].map((note) => `${clause(note)}.`)
 }

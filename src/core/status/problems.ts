@@ -100,6 +100,7 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
     case "protection-missing":
     case "backup-failing":
     case "files-unkept":
+    case "intervention":
     case "job-queued":
     case "instance-starting":
     case "analysis-slowed":

@@ -11,6 +11,7 @@ import {
   type Tone,
 } from "./description.ts"
 import * as idle from "./idle.ts"
+import { lostWork, refusedUsers } from "./interventions.ts"
 import { notesOn } from "./notes.ts"
 import { failingProbes, outage } from "./outage.ts"
 import * as problems from "./problems.ts"
@@ -57,6 +58,7 @@ const ranking: readonly Rule[] = [
   named("Errors", "bad", traffic.productionErrors, "outage"),
   named("Errors", "bad", traffic.unreachableRegion),
   named("Errors", "bad", traffic.missingCertificate, { topic: "hold", subject: "certificate" }),
+  named("Errors", "bad", refusedUsers),
   named("Errors", "bad", traffic.otherErrors, "symptom"),
   named("Restoring data", "busy", checkingRestore, "none"),
   named("Maintenance", "wait", restrictions.maintenance, "none"),
@@ -86,6 +88,7 @@ const ranking: readonly Rule[] = [
   named("Degraded", "wait", failingProbes, "prolongs-outage"),
   named("Degraded", "wait", commits.sourceUnreadable),
   named("Degraded", "wait", problems.remaining),
+  named("Degraded", "wait", lostWork),
   named("Degraded", "wait", traffic.isolatedErrors, "symptom"),
   idle.externalAnalysis,
   named("Backup failed", "wait", failingBackup),

@@ -37,7 +37,7 @@ export const totalOf = (readings: readonly RouterCounters[]): RouterCounters =>
   readings.reduce((sum, one) => ({
     boot: `${sum.boot}+${one.boot}`,
     at: sum.at,
-    routes: each(route)(sum.routes, undefined, one.routes),
+    routes: each(withInterventions)(sum.routes, undefined, one.routes),
   }))
 
 const each =
@@ -95,3 +95,9 @@ const route: Grow<Route> = (sum, before, after) => ({
   onlyClient:
     after.onlyClient === before?.onlyClient ? (after.onlyClient ?? sum?.onlyClient) : after.onlyClient,
 })
+
+/** They are not counters that grow, so only a total of simultaneous readings has them. */
+const withInterventions: Grow<Route> = (sum, before, after) => {
+  const interventions = [...(sum?.interventions ?? []), ...(after.interventions ?? [])]
+  return { ...route(sum, before, after), ...(interventions.length > 0 && { interventions }) }
+}

@@ -27,6 +27,7 @@ async function after(
           "papi/prod": {
             pools: { r1: refused ? {} : { [instance]: counted } },
             mirror: undefined,
+            interventions: [{ cause: "redirect-loop", count: 4, lastAt: 0, clients: [1, 2, 3] }],
             ...(refused ? { all: counted } : {}),
           },
           "papi/prod/preview": {
@@ -171,4 +172,14 @@ it("keeps reporting the first errors of an outage through a pause between reques
   ] as const
   expect((await reportedAfter(counts)).size).toBe(1)
   expect((await reportedAfter([...counts, [68, 15]])).size).toBe(0)
+})
+
+it("reports what the router itself did while that is recent, without counting it as failed requests", async () => {
+  const readings = (count: number) => after(Array.from({ length: count }, (_, i) => [100 * i, 0] as const))
+  const { errors, reported } = await readings(2)
+  expect(errors.interventions("papi")).toMatchObject([
+    { region: "prod", cause: "redirect-loop", level: "errors" },
+  ])
+  expect(reported.size).toBe(0)
+  expect((await readings(32)).errors.interventions("papi")).toEqual([])
 })

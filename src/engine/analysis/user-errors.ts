@@ -1,3 +1,5 @@
+import { type Condition, isProblem } from "../../core/conditions/condition.ts"
+import { interventionConditions } from "../../core/conditions/interventions.ts"
 import {
   errorsIn,
   type RequestErrors,
@@ -8,6 +10,7 @@ import {
 } from "../../core/conditions/request-errors.ts"
 import { sumOf } from "../../core/model/counts.ts"
 import type { AppName, RegionName } from "../../core/model/ids.ts"
+import { type Intervention, isReported } from "../../core/model/interventions.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
@@ -48,6 +51,8 @@ export class UserErrors {
   readonly #growth = new CounterGrowth()
   /** The applications with a failed use, and when it was read. */
   readonly #failedUseAt = new Map<AppName, Instant>()
+  /** Only for the applications that have any. */
+  readonly #interventions = new Map<AppName, readonly Condition[]>()
   #next = 0
 
   /** `onFailing` is called after each reading that finds errors or a failed use in an application. */
@@ -64,6 +69,11 @@ export class UserErrors {
       if (errors) found.set(region, errors)
     }
     return found
+  }
+
+  /** The requests that the routers themselves have ended or refused. No decision about a release depends on them. */
+  interventions(app: AppName): readonly Condition[] {
+    return this.#interventions.get(app) ?? []
   }
 
   /** Describes a region's requests since this time, if they show that it works. */
@@ -90,6 +100,7 @@ export class UserErrors {
       const apps = held()
       const names = new Set(apps)
       for (const app of this.#apps.keys()) if (!names.has(app)) this.#apps.delete(app)
+      for (const app of this.#interventions.keys()) if (!names.has(app)) this.#interventions.delete(app)
       for (let left = Math.ceil(apps.length / maxBatchSize / maxRoundsPerPass); left > 0; left--)
         await this.#count(this.#nextBatch(apps), until).catch(this.#warn)
       await this.#pause(errors, until)
@@ -141,8 +152,32 @@ export class UserErrors {
       const regions = this.#apps.get(app)
       regions?.set(region, withGrowth(regions.get(region), growths, now))
     }
-    for (const app of apps) if (this.of(app).size > 0) this.#onFailing?.(app)
+    const interventions = interventionsIn(readings)
+    for (const app of apps) {
+      const found = interventions.get(app)
+      if (found) this.#interventions.set(app, found)
+      else this.#interventions.delete(app)
+      if (this.of(app).size > 0 || found?.some(isProblem)) this.#onFailing?.(app)
+    }
   }
+}
+
+function interventionsIn(readings: readonly RouterCounters[]): ReadonlyMap<AppName, readonly Condition[]> {
+  const byRoute = new Map<string, readonly Intervention[]>()
+  for (const { at, routes } of readings)
+    for (const [route, { interventions }] of Object.entries(routes))
+      if (interventions)
+        byRoute.set(route, [
+          ...(byRoute.get(route) ?? []),
+          ...interventions.filter((one) => isReported(one, at)),
+        ])
+  const byApp = new Map<AppName, readonly Condition[]>()
+  for (const [route, reports] of byRoute) {
+    const [app = "", region = "", privateRoute] = route.split("/")
+    if (privateRoute === undefined)
+      byApp.set(app, [...(byApp.get(app) ?? []), ...interventionConditions(region, reports)])
+  }
+  return byApp
 }
 
 function withGrowth(

@@ -1,4 +1,5 @@
-import type { Condition } from "../../core/conditions/condition.ts"
+import { type Condition, labelOf } from "../../core/conditions/condition.ts"
+import { instanceInterventionConditions } from "../../core/conditions/interventions.ts"
 import { backupServer } from "../../core/model/backups.ts"
 import { isUncertified } from "../../core/model/certificate-problem.ts"
 import type { AppName, ServerName } from "../../core/model/ids.ts"
@@ -43,6 +44,7 @@ export function recordServerConditions(
   conditions.set({ kind: "sessions-ignored" }, ignoredSessions(state, cluster))
   if (cluster.servers.has(backupServer))
     conditions.set({ kind: "backup-failing" }, failedBackup(state, cluster))
+  recordInterventions(conditions, state, cluster)
   const unkept = unkeptFilesCondition(
     [...cluster.servers.values()].flatMap(({ server, unkeptFiles = [] }) =>
       unkeptFiles.filter(({ app }) => app === state.app).map((report) => ({ ...report, server })),
@@ -54,6 +56,15 @@ export function recordServerConditions(
     Object.keys(cluster.problems).every((server) => cluster.servers.has(server) || !usesServer(state, server))
   )
     conditions.clearWhere(({ kind }) => kind === "files-unkept")
+}
+
+function recordInterventions(conditions: ConditionSet, state: Application, { servers }: ClusterView): void {
+  const reports = [...servers.values()].flatMap(({ interventions = [] }) => interventions)
+  const found = reports.length === 0 ? [] : instanceInterventionConditions(state, reports)
+  conditions.clearWhere(
+    (known) => known.kind === "intervention" && !found.some((one) => labelOf(one) === labelOf(known)),
+  )
+  for (const condition of found) conditions.add(condition)
 }
 
 function failedBackup(state: Application, { servers }: ClusterView): string | undefined {

@@ -62,6 +62,7 @@ export function sideBySide({ dir, processes, containers: open }: SideBySideParts
     start: async (spec, by, signal) =>
       (spec.run.fromDockerfile ? await containers() : processes).start(spec, by, signal),
     stop: async (id, grace, signal) => (await ownerOf(id)).stop(id, grace, signal),
+    wasKilled: (id) => (processes.wasKilled?.(id) || opened?.wasKilled?.(id)) ?? false,
     forget: async (id) => (await ownerOf(id)).forget(id),
     list: async (signal) => (await Promise.all([processes.list(signal), listContainers(signal)])).flat(),
     streams: (id) => processes.streams?.(id) ?? opened?.streams?.(id),

@@ -130,22 +130,26 @@ export function countersOf({ boot, at, routes }: Stats): RouterCounters {
   return {
     boot,
     at,
-    routes: mapValues(routes, ({ pools, mirror, endpoints, failedAt, onlyClient, popular, uses }) => ({
-      ...(onlyClient !== undefined && { onlyClient }),
-      ...(endpoints && { endpoints }),
-      ...(failedAt && { failedAt }),
-      ...(popular && { popular }),
-      ...(uses && { uses: uses.map((use) => ({ ...use, pool: poolNumber(use.pool) })) }),
-      pools: mapValues(pools, (instances) => mapValues(instances, ofInstance)),
-      mirror: mirror && {
-        to: mirror.to,
-        sent: mirror.sent,
-        dropped: mirror.dropped,
-        recent: mirror.recent,
-        primary: ofSide(mirror.primary),
-        candidate: ofSide(mirror.candidate),
-      },
-    })),
+    routes: mapValues(
+      routes,
+      ({ pools, mirror, endpoints, failedAt, onlyClient, popular, uses, interventions }) => ({
+        ...(interventions && { interventions }),
+        ...(onlyClient !== undefined && { onlyClient }),
+        ...(endpoints && { endpoints }),
+        ...(failedAt && { failedAt }),
+        ...(popular && { popular }),
+        ...(uses && { uses: uses.map((use) => ({ ...use, pool: poolNumber(use.pool) })) }),
+        pools: mapValues(pools, (instances) => mapValues(instances, ofInstance)),
+        mirror: mirror && {
+          to: mirror.to,
+          sent: mirror.sent,
+          dropped: mirror.dropped,
+          recent: mirror.recent,
+          primary: ofSide(mirror.primary),
+          candidate: ofSide(mirror.candidate),
+        },
+      }),
+    ),
   }
 }
 

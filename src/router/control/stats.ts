@@ -36,6 +36,9 @@ function mergeRoute(a: RouteStats, b: RouteStats): RouteStats {
     pools: mergeBy(a.pools, b.pools, (one, other) => mergeBy(one, other, mergeCounters)),
     own: addUp(a.own, b.own),
     fellBack: addUp(a.fellBack, b.fellBack),
+    ...((a.interventions ?? b.interventions) && {
+      interventions: [...(a.interventions ?? []), ...(b.interventions ?? [])],
+    }),
     ...(b.onlyClient !== undefined && { onlyClient: b.onlyClient }),
     ...(mirror ? { mirror } : {}),
     ...((a.uses ?? b.uses) && {

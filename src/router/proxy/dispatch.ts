@@ -18,8 +18,8 @@ export type Entrypoint = {
   readonly route: (host: string | undefined) => Route | undefined
   /** The response where there is no route. */
   readonly unrouted: ErrorResponse
-  /** Intercepts a request. Returns undefined to let the route handle it. */
-  readonly intercept?: (head: RequestHead, origin: Origin) => ErrorResponse | undefined
+  /** Intercepts a request, with its headers as they were received. Returns undefined to let the route handle it. */
+  readonly intercept?: (head: RequestHead, origin: Origin, route: Route) => ErrorResponse | undefined
   /** Whether clients connect with TLS. */
   readonly isSecure: boolean
 }
@@ -41,7 +41,7 @@ export function dispatch(
   let origin: Origin = { address: client.address, listener, isSecure, requestId: context.requestId() }
   if (route.proxies) [head, origin] = route.proxies.resolve(head, origin)
   return (
-    entrypoint.intercept?.(head, origin) ??
+    entrypoint.intercept?.(received, origin, route) ??
     openBypass(route.table, head, origin.isSecure === true) ??
     new Exchange(context, route, client, head, origin)
   )

@@ -1,4 +1,5 @@
 import type { Socket } from "node:net"
+import type { InterventionCause } from "../../core/model/interventions.ts"
 import type { Header } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
@@ -25,7 +26,7 @@ const maxResent = 64 * 1024
 
 /** Takes one request through its attempts to a response, whichever protocols the two sides use. */
 export class Exchange implements Receiver, Ticking {
-  kind: "request" | "stream" = "request"
+  kind: "request" | "stream" | "streamed-response" = "request"
   readonly #context: ProxyContext
   readonly #route: Route
   readonly #client: ClientSide
@@ -179,7 +180,8 @@ export class Exchange implements Receiver, Ticking {
     if (this.#searchesOn(head) || this.#fallsBack(head)) return
     this.#phase = "responding"
     this.#recorded = undefined
-    if (this.#record.responded(head)) this.kind = "stream"
+    if (this.#record.responded(head))
+      this.kind = this.#record.request.method === "GET" ? "stream" : "streamed-response"
     const member = this.#member
     const pool = member?.pool ?? ""
     const isSecure = this.#record.origin.isSecure === true
@@ -366,6 +368,7 @@ export class Exchange implements Receiver, Ticking {
       this.failed("connect-no-response", "it did not accept the connection in time")
     else if (isResponding && !this.#blocked && this.#bodyDone) {
       this.#record.broke("timeout")
+      this.#record.intervened("idle-timeout")
       this.#breakOff()
     } else if (isResponding || this.wantsBody)
       this.rejectRequest(408, "slow-request", "the request did not arrive in time")
@@ -384,7 +387,9 @@ export class Exchange implements Receiver, Ticking {
     this.#close()
   }
 
-  cut(because: string): void {
+  cut(because: string, cause?: InterventionCause): void {
+    const reconnects = this.kind === "stream" && !this.#record.isGrpc
+    if (cause && !reconnects && this.#phase !== "over") this.#record.intervened(cause)
     this.#abort(503, "drained", because)
   }
 

@@ -1,3 +1,4 @@
+import type { InterventionCause } from "../../core/model/interventions.ts"
 import { parseAddress } from "../../lib/address.ts"
 import { SessionPool } from "../http2/session-pool.ts"
 import { DenseSet } from "./dense-set.ts"
@@ -6,8 +7,11 @@ import { KeepAlivePool } from "./keep-alive-pool.ts"
 import type { Limits } from "./limits.ts"
 import { PassiveHealth } from "./passive-health.ts"
 
-/** A `stream` is a response without a defined end, such as server-sent events. */
-export type InFlightKind = "request" | "stream" | "tunnel" | "copy"
+/**
+ * A `stream` has no defined end, and its client reconnects, as to server-sent events. A `streamed-response` has the
+ * same form, but its request cannot be repeated, so it must be allowed to finish.
+ */
+export type InFlightKind = "request" | "stream" | "streamed-response" | "tunnel" | "copy"
 
 /**
  * `ejected`: gets no requests for a while after failed ones; `failing`: gave a bad response to a health
@@ -30,8 +34,8 @@ export type HealthMark = "failing" | "unproven" | undefined
 /** A request in flight on an instance, which others can end. */
 export interface InFlight {
   readonly kind: InFlightKind
-  /** Aborts the request now, through no fault of the instance. */
-  cut(because: string): void
+  /** Aborts the request now, through no fault of the instance. It is counted under `cause` if its client loses it. */
+  cut(because: string, cause?: InterventionCause): void
   /** The instance no longer responds: a request that can be repeated safely goes elsewhere, others wait. */
   fellSilent?(): void
 }

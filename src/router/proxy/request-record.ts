@@ -1,4 +1,5 @@
 import { type GrpcStatus, grpcStatusOf } from "../../core/model/grpc-status.ts"
+import type { InterventionCause } from "../../core/model/interventions.ts"
 import { CountedRequest } from "../endpoints/counted-request.ts"
 import type { Template } from "../endpoints/path-templates.ts"
 import type { RequestEndpoints } from "../endpoints/request-endpoints.ts"
@@ -29,6 +30,14 @@ const noResponse: Omit<ResponseHead, "status"> = {
   keepAlive: true,
   upgrade: undefined,
   size: 0,
+}
+
+/** By the reason of the router's response. Other reasons are faults of the instance or the client, or intended. */
+const causes: Readonly<Record<string, InterventionCause>> = {
+  full: "overloaded",
+  exhausted: "no-connections",
+  paused: "queue-full",
+  timeout: "response-timeout",
 }
 
 /** Records the outcome of one request: in the counters of its instance and endpoint, and in the access log. */
@@ -103,6 +112,8 @@ export class RequestRecord implements AccessEntry {
     this.#latency = this.#context.now() - this.#attemptAt
     if (this.isGrpc && head.status === 200) this.#deferred = head
     else this.#count(head)
+    if (head.status > 300 && head.status < 309)
+      this.route.counters.redirected(this.request, this.origin, headerValue(head.headers, "location") ?? "")
     const isEndless = isEventStream(head)
     if (isEndless) this.#counted?.succeeded(false)
     if (isEndless) this.#followed?.succeeded(undefined)
@@ -267,6 +278,13 @@ export class RequestRecord implements AccessEntry {
     this.error = reason
     this.route.counters.routerResponded(reason)
     this.mirrored?.primary({ bad: true, ms: undefined })
+    const cause = causes[reason]
+    if (cause) this.intervened(cause)
+  }
+
+  intervened(cause: InterventionCause): void {
+    const { forwarded, address = "" } = this.origin
+    this.route.counters.interventions.add(cause, forwarded?.client ?? address)
   }
 
   close(now: number): void {

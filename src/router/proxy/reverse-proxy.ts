@@ -17,7 +17,7 @@ import { RouteCounters } from "./counters.ts"
 import { DenseSet } from "./dense-set.ts"
 import type { Entrypoint } from "./dispatch.ts"
 import { byHost } from "./host-names.ts"
-import { type HealthMark, Instance, type InstanceStatus } from "./instance.ts"
+import { type HealthMark, type InFlightKind, Instance, type InstanceStatus } from "./instance.ts"
 import type { Limits } from "./limits.ts"
 import { isCopyable, sendCopy } from "./mirror.ts"
 import { MirrorCounters } from "./mirror-counters.ts"
@@ -231,7 +231,7 @@ export class ReverseProxy {
   /** Aborts all in-flight requests on an instance. */
   cut(instance: string): void {
     for (const one of this.#instances.get(instance)?.underWay ?? [])
-      one.cut("this application instance is being taken out of service")
+      one.cut("this application instance is being taken out of service", "drained")
   }
 
   /** The current state of each instance. */
@@ -332,13 +332,15 @@ export class ReverseProxy {
   /** Aborts responses on instances without weight after a timeout that depends on the kind of response. */
   #cutOverdue(now: number): void {
     const { drainTunnel, drainStream, drainRequest } = this.#limits
-    const limit = { tunnel: drainTunnel, stream: drainStream, request: drainRequest, copy: drainRequest }
+    const limit: Partial<Record<InFlightKind, number>> = { tunnel: drainTunnel, stream: drainStream }
     for (const [id, since] of this.#idleSince)
       for (const one of this.#instances.get(id)?.underWay ?? [])
-        if (now - since > limit[one.kind]) one.cut("the instance's drain timeout expired")
+        if (now - since > (limit[one.kind] ?? drainRequest))
+          one.cut("the instance's drain timeout expired", "drain-limit")
     for (const id of this.#streams.takeDue(now))
       for (const one of [...(this.#instances.get(id)?.underWay ?? [])])
-        if (one.kind === "stream" || one.kind === "tunnel") one.cut("its release no longer receives traffic")
+        if (one.kind === "stream" || one.kind === "tunnel")
+          one.cut("its release no longer receives traffic", "drained")
   }
 
   #tick(): void {

@@ -87,8 +87,31 @@ it("does not redirect HTTPS that a trusted proxy terminated, and has a health ch
   await router.kill()
   await router.start()
   const proxied = () => fetchFrom(http, { headers: { host: "first.test", "x-forwarded-proto": "https" } })
+  await router.route({ ...route, trustedProxies: [] })
   expect((await proxied()).status).toBe(308)
   await router.route({ ...route, trustedProxies: ["127.0.0.1"] })
   expect((await proxied()).body).toBe("https first.test")
   expect((await fetchFrom(http, { path: "/.immunity/health" })).status).toBe(200)
 })
+
+it.each([0, 2])(
+  "serves a CDN's visitors without a loop, or reports the loop (%i workers)",
+  async (workers) => {
+    const { router, route, http } = await namedRouter(workers)
+    await place(router, "a.pem", first.cert, first.key)
+    await router.kill()
+    await router.start()
+    const visit = (scheme: string) =>
+      fetchFrom(http, { headers: { host: "first.test", "x-forwarded-proto": scheme } })
+    const causes = async () =>
+      (await router.stats()).routes["papi/prod"]?.interventions?.map(({ cause }) => cause)
+    expect((await visit("http")).status).toBe(308)
+    expect((await visit("https")).body).toBe("http first.test")
+    expect(await causes()).toEqual(["untrusted-proxy"])
+    await router.route({ ...route, trustedProxies: ["192.0.2.0/24"] })
+    await until(
+      "the loop",
+      async () => (await visit("https")).status === 308 && (await causes())?.includes("redirect-loop"),
+    )
+  },
+)

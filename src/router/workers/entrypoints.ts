@@ -1,7 +1,7 @@
 import type { Socket } from "node:net"
 import type { Entrypoint } from "../proxy/dispatch.ts"
 import { hostName } from "../proxy/host-names.ts"
-import { toHttps } from "../proxy/https-redirect.ts"
+import { claimedScheme, toHttps, visitorOf } from "../proxy/https-redirect.ts"
 import type { Route } from "../proxy/route.ts"
 import type { CertificateFolder } from "../tls/certificate-folder.ts"
 import type { Challenges } from "../tls/challenges.ts"
@@ -47,12 +47,21 @@ export function sharedEntrypoint(
   const port = portOf(at.address)
   return {
     ...shared,
-    intercept: (head, origin) => {
+    intercept: (head, origin, route) => {
       const message = challenges?.responseTo(head.target)
       if (message !== undefined) return { status: 200, reason: "challenge", message }
       const https = httpsPort()
       if (https === undefined || head.host === undefined || origin.isSecure) return undefined
-      return certificates.isEverywhere(hostName(head.host)) ? toHttps(head, port, https) : undefined
+      if (!certificates.isEverywhere(hostName(head.host))) return undefined
+      // A redirect would send the visitors of a CDN back to where they are. The request stays marked as plain HTTP,
+      // so a client that forges the header gains nothing but its own unencrypted response.
+      if (!route.proxies && claimedScheme(head) === "https") {
+        route.counters.interventions.add("untrusted-proxy", visitorOf(head, origin))
+        return undefined
+      }
+      const redirect = toHttps(head, port, https)
+      route.counters.redirected(head, origin, redirect.location)
+      return redirect
     },
   }
 }

@@ -96,6 +96,7 @@ class DockerCompute implements Compute {
   readonly #descriptors: DescriptorMeter
   readonly #healthCommands: HealthCommands
   readonly #rescued: RescuedFiles
+  readonly #killed = new Set<string>()
   readonly #layers: LayerWatch
   readonly #layouts = new Map<Digest, Promise<ImageLayout>>()
   readonly #warnings = new Map<string, readonly string[]>()
@@ -291,8 +292,14 @@ class DockerCompute implements Compute {
     if (container.state !== "ended") {
       this.#requested.add(id)
       await this.#containerList.change(() => this.#parts.containers.stop(container.id, grace, signal))
+      const stopped = await this.#parts.containers.find(this.#name(id), signal).catch(() => undefined)
+      if (grace > 0 && stopped?.exitCode === 137) this.#killed.add(id)
     }
     await this.#logs.copied(id)
+  }
+
+  wasKilled(id: string): boolean {
+    return this.#killed.has(id)
   }
 
   async list(signal: AbortSignal): Promise<readonly RunningInstance[]> {
@@ -362,6 +369,7 @@ class DockerCompute implements Compute {
     this.#streams.delete(id)
     this.#logs.leave(id)
     this.#requested.delete(id)
+    this.#killed.delete(id)
     this.#tasks.delete(id)
     this.#inspected.delete(id)
     this.#seen.delete(id)

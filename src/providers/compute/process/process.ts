@@ -100,6 +100,7 @@ class ProcessCompute implements Compute {
   readonly #children = new Set<string>()
   /** The processes of instances that are being stopped. */
   readonly #stopping = new Map<string, InstanceProcesses>()
+  readonly #killed = new Set<string>()
   /** Shared files that were found intact, by sharing group. */
   readonly #verified = new Map<string | undefined, Map<bigint, string>>()
   #pruneTimer: NodeJS.Timeout | undefined
@@ -240,10 +241,15 @@ class ProcessCompute implements Compute {
     const deadline = clock.mono() + grace
     const runs = (): boolean => isAlive(record) || processes.find().length > 0
     while (runs() && clock.mono() < deadline && !signal.aborted) await clock.sleep(50)
+    if (grace > 0 && runs()) this.#killed.add(id)
     while (processes.kill()) await clock.sleep(20)
     const exit = await Promise.race([this.#exits.get(id), clock.sleep(1_000)])
     this.#stopping.delete(id)
     await this.#ended(id, exit ?? { code: undefined, signal: "SIGTERM", because: "stopped on request" })
+  }
+
+  wasKilled(id: string): boolean {
+    return this.#killed.has(id)
   }
 
   /** Once an exit is recorded, the session is empty and its id may be reused. */
@@ -286,6 +292,7 @@ class ProcessCompute implements Compute {
     this.#drift.delete(id)
     this.#files.forget(id)
     this.#exits.delete(id)
+    this.#killed.delete(id)
     this.#streams.delete(id)
     await discard(this.#home(id))
     // Delayed, so that a replacement, or the instances that follow a release command, can reuse the files.

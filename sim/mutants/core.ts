@@ -297,7 +297,7 @@ export const coreMutants: readonly Mutant[] = [
       "if (instance.retired && instance.released)",
     ],
     "nothing is ever ended": [
-      '  return [{ kind: "stop-instance", server, instance: id, grace: run.drain }]',
+      '  return [{ kind: "stop-instance", server, instance: id, grace: graceOf(app, place, instance, rollout) }]',
       "  return []",
     ],
     "what is ended is called by its pool": [

@@ -21,6 +21,7 @@ const entryNames: Readonly<Record<string, string>> = {
   services: "db",
   tests: "smoke",
   hooks: "purge-cdn",
+  "regions[].paths": "/api",
   "metrics.sources": "monitoring",
   "metrics.list": "orders",
   "judge.metrics": "error_rate",

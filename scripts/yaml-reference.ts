@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import { Document, isSeq, visit } from "yaml"
-import { defaultOf, type KeyDescription } from "../src/config/key-descriptions.ts"
+import { defaultOf, type KeyDescription, rollbackEffects } from "../src/config/key-descriptions.ts"
 import { PinsSchema } from "../src/config/schema.ts"
 import { keysOf, type Schema, type SchemaKey } from "../src/config/schema-keys.ts"
 import { descriptions, documentedKeys, fragmentWith } from "./yaml-examples.ts"
@@ -29,6 +29,7 @@ function sectionOf(path: string, keys: readonly SchemaKey[], described: KeyDescr
   const facts = [
     `Default: ${fallback}.`,
     choices.length > 1 && `Values: ${choices.map((choice) => `\`${choice}\``).join(", ")}.`,
+    rollbackEffects[described.rollback],
     canBePinned(path) && "A server can pin it.",
   ]
   return [

@@ -53,6 +53,7 @@ const samples: Given = {
   yaml: "version: 1",
   minutes: 5,
   version: 0,
+  with: "blog",
   action: "halt",
   branch: "main",
   commit: "abcdef0",

@@ -67,8 +67,8 @@ function essence({
   for (const one of [...groups, ...services, ...unkeptFiles]) add(one.app, one)
   for (const { app, cause, count } of interventions) add(app, [cause, count])
   for (const { app, id, state, outcome, queued } of jobs) add(app, [id, state, outcome, queued])
-  for (const [app, { epoch, routes }] of Object.entries(router?.apps ?? {}))
-    add(app, [epoch, routes, routerProblem])
+  for (const [app, { epoch, routes, unserved }] of Object.entries(router?.apps ?? {}))
+    add(app, [epoch, routes, unserved, routerProblem])
   if (backups) for (const app of found.keys()) add(app, [backups.since, backups.backup, backups.verification])
   return found
 }

@@ -182,7 +182,12 @@ function mergeApps(a: Apps, b: Apps): Apps {
     if (!ours) both[app] = theirs
     else {
       const isNewer = theirs.epoch - ours.epoch || theirs.generation - ours.generation
-      both[app] = { ...(isNewer > 0 ? theirs : ours), routes: [...ours.routes, ...theirs.routes] }
+      both[app] = {
+        ...ours,
+        ...theirs,
+        ...(isNewer > 0 ? theirs : ours),
+        routes: [...ours.routes, ...theirs.routes],
+      }
     }
   }
   return both

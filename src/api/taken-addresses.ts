@@ -1,4 +1,6 @@
+import { namesOf } from "../core/model/addresses.ts"
 import type { Policy } from "../core/model/policy.ts"
+import { addressesOf } from "../core/state/region-addresses.ts"
 import type { Engine } from "../engine/engine.ts"
 
 /** Finds regions with the same address or host name: the router could not serve the second one. */
@@ -9,15 +11,16 @@ export function takenAddresses(
 ): string | undefined {
   const others = engine.apps().flatMap((other) => {
     const state = other === app ? undefined : engine.state(other)
-    return (state?.regions ?? []).map(({ name, policy: { listen, hosts } }) => ({
-      listen,
-      hosts,
-      at: `${name} of ${other}`,
-    }))
+    if (!state) return []
+    return state.regions.map((region) => {
+      const addresses = addressesOf(state, region)
+      const hosts = namesOf(addresses).filter((host) => !addresses.formerHosts?.includes(host))
+      return { listen: addresses.listen, hosts, at: `${region.name} of ${other}` }
+    })
   })
-  for (const { name, listen, hosts } of policy.regions) {
-    for (const host of hosts ?? []) {
-      const same = others.find((other) => other.hosts?.includes(host))
+  for (const { name, listen, ...names } of policy.regions) {
+    for (const host of namesOf(names)) {
+      const same = others.find((other) => other.hosts.includes(host))
       if (same)
         return `region ${name} uses the host ${host}, which is taken by ${same.at}: change the host in immunity.yaml, then commit and push`
     }

@@ -3,8 +3,16 @@ import { parse } from "yaml"
 import { historySignal, signalNames, signalTable } from "../core/model/signal-table.ts"
 import { needsRouter } from "./signals.ts"
 
+/** What a rollback does with a key. A test checks that its confirmation lists exactly the keys that it restores. */
+export const rollbackEffects = {
+  restored: "A rollback restores the older value.",
+  kept: "A rollback does not take it back.",
+  unused: "It applies to the rollouts of its own commit, not to a rollback to that commit.",
+} as const
+
 export type KeyDescription = {
   readonly about: string
+  readonly rollback: keyof typeof rollbackEffects
   /** The value that applies without the key. A test checks that writing it changes nothing. */
   readonly default?: unknown
   /** The default in words, where it is not one value. */
@@ -30,6 +38,7 @@ export const keyDescriptions = (): Readonly<Record<string, KeyDescription>> => (
       `signals.${name}`,
       {
         about: signalTable[name].about,
+        rollback: "unused",
         ...(name !== "endpoints" && needsRouter(name)
           ? { otherwise: "the value of `signals.endpoints`" }
           : { default: true }),
@@ -39,6 +48,7 @@ export const keyDescriptions = (): Readonly<Record<string, KeyDescription>> => (
   ),
   "signals.history": {
     about: historySignal.about,
+    rollback: "unused",
     default: true,
     see: "analysis/watching.md",
     example: false,
@@ -46,6 +56,7 @@ export const keyDescriptions = (): Readonly<Record<string, KeyDescription>> => (
   "signals.usage": {
     about:
       "Compares each endpoint with its record until a release has been used there. Needs `history` and `endpoints`.",
+    rollback: "unused",
     default: true,
     see: "analysis/verification.md",
     example: false,

@@ -1,6 +1,7 @@
 import { type Static, Type } from "typebox"
 import type { Policy } from "../core/model/policy.ts"
 import { usualPreviews } from "../core/operations/preview.ts"
+import { PasswordSchema } from "./addresses.ts"
 import { durationOf } from "./units.ts"
 import { duration, maybe, strict } from "./values.ts"
 
@@ -14,6 +15,7 @@ export const PreviewsSchema = Type.Object(
         description: "a host name with * in place of the branch, such as *.preview.example.com",
       }),
     ),
+    password: maybe(PasswordSchema),
   },
   strict,
 )
@@ -28,6 +30,7 @@ export const previewsPolicy = (
           lasts: previews.for === undefined ? usualPreviews.lasts : durationOf(previews.for),
           most: previews.max ?? usualPreviews.most,
           ...(previews.host === undefined ? {} : { host: previews.host }),
+          ...(previews.password === undefined ? {} : { password: previews.password }),
         },
       }
     : {}

@@ -1,6 +1,7 @@
 import type { Policy } from "../core/model/policy.ts"
 import { isCompared, treatmentOf } from "../core/rollout/treatment.ts"
 import { checkAccepted } from "./accept.ts"
+import { checkAddresses } from "./addresses.ts"
 import { applyAliases } from "./aliases.ts"
 import { usesAws } from "./aws.ts"
 import { checkAws } from "./check-aws.ts"
@@ -34,7 +35,7 @@ import { checkServices } from "./services.ts"
 import { surgeWarnings } from "./surge.ts"
 import { testNames } from "./tests.ts"
 import { checkTypography } from "./typography.ts"
-import { durationOf, hostsOf, listenOf, weightsOf } from "./units.ts"
+import { durationOf, listenOf, weightsOf } from "./units.ts"
 
 export type Read =
   | { readonly policy: Policy; readonly warnings: readonly Problem[] }
@@ -226,9 +227,9 @@ function references(yaml: Yaml, file: File): void {
 
 /** No two regions may share a listen address or a host name, including pinned ones. */
 function addressConflicts(yaml: Yaml, file: File): void {
+  checkAddresses(yaml, file)
   file.regions.forEach((region, i) => {
     const listen = region.listen === undefined ? undefined : listenOf(region.listen)
-    hostNames(yaml, file, i)
     const other = file.regions
       .slice(0, i)
       .find((before) => listen && before.listen !== undefined && isTaken(listenOf(before.listen), listen))
@@ -237,24 +238,6 @@ function addressConflicts(yaml: Yaml, file: File): void {
         "C203",
         ["regions", i, "listen"],
         `region "${other.name}" already listens on ${listen.replace("127.0.0.1:", "")}; choose a different port`,
-      )
-  })
-}
-
-/** A host name can belong to only one region. */
-function hostNames(yaml: Yaml, file: File, i: number): void {
-  const { host } = file.regions[i] ?? {}
-  const pathTo = (j: number) => ["regions", i, "host", ...(Array.isArray(host) ? [j] : [])]
-  const hosts = hostsOf(host ?? [])
-  hosts.forEach((name, j) => {
-    const written = [host].flat()[j]
-    if (name === "") yaml.problem("C105", pathTo(j), `"${written}" is not a valid host name`)
-    const before = file.regions.slice(0, i).find((one) => hostsOf(one.host ?? []).includes(name))
-    if (name !== "" && (before || hosts.indexOf(name) < j))
-      yaml.problem(
-        "C203",
-        pathTo(j),
-        `${written} is already routed to region "${before?.name ?? file.regions[i]?.name}"; use each host name only once`,
       )
   })
 }

@@ -14,6 +14,7 @@ import type {
 } from "../core/model/policy.ts"
 import { applicationContainer } from "../ports/pod-fields.ts"
 import { acceptedIn } from "./accept.ts"
+import { addressesOf } from "./addresses.ts"
 import { renameKey } from "./aliases.ts"
 import { autoscaleOf } from "./autoscale.ts"
 import { awsPlatform, usesAws, withLoadBalancerDelay } from "./aws.ts"
@@ -37,7 +38,7 @@ import { signalsPolicy } from "./signals.ts"
 import { withStaticSite } from "./static-site.ts"
 import { surgePolicy } from "./surge.ts"
 import { testsOf } from "./tests.ts"
-import { bytesOf, durationOf, hostsOf, listenOf, perMinuteOf, shareOf, weightsOf } from "./units.ts"
+import { bytesOf, durationOf, listenOf, perMinuteOf, shareOf, weightsOf } from "./units.ts"
 
 /** Fills in all defaults. */
 export const resolvePolicy = (file: File): Policy =>
@@ -278,7 +279,7 @@ function regionOf(
       autoscale: autoscaleOf(region.autoscale, region.aws ? undefined : applicationContainer),
     }),
     listen: region.listen === undefined ? nowhere : listenOf(region.listen),
-    ...(region.host === undefined ? {} : { hosts: hostsOf(region.host) }),
+    ...addressesOf(region),
     ...counted,
     tests: region.tests ?? tests,
     strategy,

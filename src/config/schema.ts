@@ -6,6 +6,7 @@ import { type SignalName, signalNames } from "../core/model/signal-table.ts"
 import { BrowserPages } from "../ports/browser-pages.ts"
 import { ExploreSettings } from "../ports/explore-settings.ts"
 import { PodFields } from "../ports/pod-fields.ts"
+import { HostsSchema, PasswordSchema, PathsSchema } from "./addresses.ts"
 import { Autoscale } from "./autoscale.ts"
 import { AwsSchema } from "./aws.ts"
 import { GatewaySchema } from "./gateway.ts"
@@ -30,7 +31,6 @@ import {
   folder,
   harmlessHeader,
   headerName,
-  hostName,
   listen,
   maybe,
   memory,
@@ -111,7 +111,10 @@ const RegionSchema = Type.Object(
   {
     name,
     listen: maybe(listen),
-    host: maybe(Type.Union([hostName, Type.Array(hostName, { minItems: 1, maxItems: 100 })])),
+    host: maybe(HostsSchema),
+    redirect: maybe(HostsSchema),
+    paths: maybe(PathsSchema),
+    password: maybe(PasswordSchema),
     servers: maybe(Type.Array(name, { minItems: 1 })),
     routers: maybe(Type.Array(name, { minItems: 1, uniqueItems: true })),
     trustedProxies: maybe(Type.Array(Type.String(), { maxItems: 500 })),

@@ -37,7 +37,9 @@ function casesOf(schema: Schema): readonly Case[] {
       ? casesOf(schema.items).map(({ path, value }) => ({ path: `[]${path}`, value: [value] }))
       : []),
     ...Object.entries(schema.properties ?? {}).flatMap(([key, inner]) => below(key, inner)),
-    ...Object.values(schema.patternProperties ?? {}).flatMap((inner) => below("name", inner)),
+    ...Object.entries(schema.patternProperties ?? {}).flatMap(([form, inner]) =>
+      below(new RegExp(form).test("name") ? "name" : "/name", inner),
+    ),
   ]
 }
 

@@ -77,7 +77,7 @@ export const listen = Type.Unsafe<string | number>({
 /** Letters of any script; they are compared in their ASCII form. */
 export const hostName = Type.String({
   pattern: "^(?=.{1,253}$)(\\*\\.)?[\\p{L}\\p{M}\\p{N}_-]{1,63}(\\.[\\p{L}\\p{M}\\p{N}_-]{1,63})*$",
-  description: "a host name such as shop.example.com or *.example.com, without a scheme or port",
+  description: "a host name such as shop.example.com or *.example.com, without a scheme, port or path",
 })
 export const pathPattern = Type.String({
   pattern: "^[/*][!-~]{0,300}$",

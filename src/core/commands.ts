@@ -20,6 +20,7 @@ import { approve, haltRollout, reject, resume, retry, withRollout } from "./oper
 import { startRun } from "./operations/runs.ts"
 import { scale } from "./operations/scale.ts"
 import { applyService } from "./operations/services.ts"
+import { share } from "./operations/share.ts"
 import { refusedAsBehind } from "./operations/stale-journal.ts"
 import { closeOlderPools, currentCommits } from "./rollout/reachable-pools.ts"
 import { type Source, sameSource } from "./state/application.ts"
@@ -80,6 +81,8 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
       if (draft.state.paused) return refuse("wrong-phase", `already paused by ${draft.state.paused.by}`)
       draft.add({ type: "app-paused", reason: command.reason }, command.reason)
       return undefined
+    case "share":
+      return share(draft, command)
     case "retry":
       return withRollout(draft, command.rollout, (rollout) => retry(draft, rollout, command.reason))
     case "bisect":

@@ -41,6 +41,7 @@ import { alertsAfter } from "./state/alerts.ts"
 import type { Application, Region } from "./state/application.ts"
 import type { Recorded } from "./state/events.ts"
 import { runningIn } from "./state/places.ts"
+import { withStable } from "./state/region-addresses.ts"
 import { type Rollout, regionPolicy, terminal } from "./state/rollout.ts"
 
 /** The state after an event. Total: it never refuses and decides nothing. */
@@ -89,13 +90,18 @@ function happened(app: Application, recorded: Recorded): Application {
     case "region-removed":
       return withoutEmpty(
         inRegion(retireServices(app, event.region), event.region, ({ restore: _, ...region }) => ({
-          ...region,
-          stable: undefined,
+          ...withStable(app, region, undefined),
           kept: [],
           active: undefined,
           removed: true,
         })),
       )
+    case "addresses-withdrawn":
+      return app
+    case "app-shared": {
+      const others = (app.sharedWith ?? []).filter((name) => name !== event.other)
+      return { ...app, sharedWith: event.isShared ? [...others, event.other] : others }
+    }
     case "app-paused":
       return { ...app, paused: { by, reason: event.reason, at } }
     case "app-resumed":
@@ -487,10 +493,10 @@ function abortStarted(
     : app
   return inRegion(counted, rollout.region, (region) => {
     if (region.stable !== event.rollout) return region
-    const { restore: _, ...rest } = region
+    const { restore: _, ...rest } = withStable(app, region, event.to)
     // Pools that a rollback skips are newer than its target.
     const kept = region.kept.slice(event.to === undefined ? 0 : region.kept.indexOf(event.to) + 1)
-    return { ...rest, stable: event.to, kept, active: event.rollout }
+    return { ...rest, kept, active: event.rollout }
   })
 }
 
@@ -498,8 +504,7 @@ function succeeded(app: Application, number: RolloutNumber): Application {
   const rollout = app.rollouts[number]
   if (!rollout) return app
   return inRegion(app, rollout.region, (region) => ({
-    ...region,
-    stable: number,
+    ...withStable(app, region, number),
     active: undefined,
     policy: regionPolicy(rollout),
     kept: [region.stable, ...region.kept]

@@ -20,6 +20,7 @@ import {
   targetWeights,
   trafficStep,
 } from "./instances/traffic.ts"
+import { union } from "./model/addresses.ts"
 import { backupServer, backupTest, backupTimeout } from "./model/backups.ts"
 import { layoutOf } from "./model/build-root.ts"
 import { isEndpointMetric } from "./model/endpoint-metrics.ts"
@@ -43,6 +44,7 @@ import { queuedChecks } from "./rollout/queued-checks.ts"
 import { cookieKeyOf, reachablePools } from "./rollout/reachable-pools.ts"
 import { isRehearsed } from "./rollout/rehearsal.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
+import { routeAddresses } from "./route-addresses.ts"
 import type { Application, Instance, Region, Release } from "./state/application.ts"
 import type {
   Effect,
@@ -56,6 +58,7 @@ import type {
 import { poolName, previewName, routeName } from "./state/input.ts"
 import { activeIn, groupsIn, placesOf, webInstances } from "./state/places.ts"
 import { typeOf, web } from "./state/process-types.ts"
+import { servingRollout } from "./state/region-addresses.ts"
 import { restartAt } from "./state/restarts.ts"
 import { type Rollout, regionPolicy, terminal, underway } from "./state/rollout.ts"
 import { isHotfix } from "./state/soundness.ts"
@@ -242,12 +245,6 @@ function drillTests(app: Application): readonly Effect[] {
   })
 }
 
-/** The rollout whose policy configures the region's route. */
-function servingRollout(app: Application, { stable, active }: Region): Rollout | undefined {
-  const shown = stable ?? active
-  return shown === undefined ? undefined : app.rollouts[shown]
-}
-
 export function regionRoute(app: Application, region: Region): RouteSpec | undefined {
   const rollout = servingRollout(app, region)
   if (!rollout) return undefined
@@ -256,21 +253,21 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
   const pools = Object.entries(weights).map(
     ([pool, weight]): PoolSpec => poolSpec(app, region, Number(pool), weight),
   )
-  const router = policy.hosts ? rollout.policy.router : privateRouter(rollout)
+  const addresses = routeAddresses(app, region)
+  const { router } = addresses
   const assigning = assigningRollout(app, region, rollout)
-  const { sticky, selection, first, affinity, sessions, trustedProxies } = regionPolicy(assigning)
+  const { sticky, selection, first, affinity, sessions } = regionPolicy(assigning)
+  // A new release may depend on its proxies from its first request on.
+  const trustedProxies = union(regionPolicy(assigning).trustedProxies, addresses.trustedProxies)
   return {
     route: routeName(app.app, region.name),
-    router,
-    listen: policy.listen,
-    ...(policy.hosts ? { hosts: policy.hosts } : {}),
+    ...addresses,
     ...(policy.platform && { platform: policy.platform }),
     salt: `${app.app}/${region.name}/${region.active ?? region.stable ?? 0}`,
     sticky,
     ...(affinity && { affinity }),
     ...(sessions && { sessions }),
     ...(trustedProxies && { trustedProxies }),
-    ...(policy.routers && { routers: policy.routers }),
     selection,
     first: first && { keys: first, pool: poolOfFirst(region, weights) },
     ...(featuresOf(router).skewProtection && skewOf(app, region, assigning)),

@@ -207,6 +207,7 @@ function topicOf(event: Event): Topic | undefined {
     case "bisection-ended":
       return "lock"
     case "app-removed":
+    case "addresses-withdrawn":
       return "removal"
     case "rollout-succeeded":
       return "success"
@@ -236,7 +237,8 @@ function sentenceOf(app: Application, recorded: Recorded): string {
   if (event.type === "rollout-queued" && event.restores)
     return `${event.region} is being rolled back to ${shortCommit(event.release)}: ${recorded.because}`
   if ("analysis" in event) return `${describeExternal(event)}: ${recorded.because}`
-  if (event.type === "certificate-failing" || "alert" in event) return recorded.because
+  if (event.type === "certificate-failing" || event.type === "addresses-withdrawn" || "alert" in event)
+    return recorded.because
   if (event.type === "schedule-ran")
     return `scheduled command ${event.name} failed in ${event.region}: ${recorded.because}`
   if (event.type === "commit-refused")

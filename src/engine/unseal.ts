@@ -1,5 +1,6 @@
-import { secretKeys } from "../core/model/configuration.ts"
-import { type InstanceSpec, isDataJob, type JobSpec } from "../core/state/effects.ts"
+import { type ConfigValue, secretKeys } from "../core/model/configuration.ts"
+import { type InstanceSpec, isDataJob, type JobSpec, type RouteSpec } from "../core/state/effects.ts"
+import { passwordHash, unattainableHash } from "../lib/route-password.ts"
 import { configPurpose, type Sealer } from "../ports/sealer.ts"
 
 /** Decrypts secrets. Call it only just before the spec is sent to an agent. */
@@ -10,8 +11,7 @@ export function unsealed<T extends Pick<InstanceSpec, "configuration">>(
 ): T {
   if (!spec.configuration) return spec
   const values = Object.entries(spec.configuration.values).map(([key, value]) => {
-    const plain = "plain" in value ? value.plain : sealer.open(value.sealed, configPurpose(app, key))
-    return [key, { plain }] as const
+    return [key, { plain: plainOf(sealer, app, key, value) }] as const
   })
   const secrets = secretKeys(spec.configuration.values)
   return { ...spec, configuration: { ...spec.configuration, values: Object.fromEntries(values), secrets } }
@@ -24,3 +24,18 @@ export function unsealedJob(sealer: Sealer, app: string, job: JobSpec): JobSpec 
   const secrets = secretKeys(job.instance.configuration?.values ?? {})
   return { ...job, instance: unsealed(sealer, app, job.instance), secrets }
 }
+
+/** Replaces a route's password with its hash. One that cannot be read admits nobody, and delays no other change. */
+export function withPasswordHash(sealer: Sealer, route: RouteSpec): RouteSpec {
+  if (!route.password) return route
+  const { password, ...rest } = route
+  try {
+    const plain = password.value && plainOf(sealer, password.app, password.key, password.value)
+    return { ...rest, passwordHash: plain ? passwordHash(route.route, plain) : unattainableHash }
+  } catch {
+    return { ...rest, passwordHash: unattainableHash }
+  }
+}
+
+const plainOf = (sealer: Sealer, app: string, key: string, value: ConfigValue): string =>
+  "plain" in value ? value.plain : sealer.open(value.sealed, configPurpose(app, key))

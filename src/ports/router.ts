@@ -1,5 +1,6 @@
 import type { CertificateProblem } from "../core/model/certificate-problem.ts"
 import type { AppName, InstanceId } from "../core/model/ids.ts"
+import type { UnservedPath } from "../core/model/route-options.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { RouteSpec } from "../core/state/effects.ts"
 import type { RouterCounters } from "./counters.ts"
@@ -16,7 +17,12 @@ export type RouterState = {
   readonly apps: Readonly<
     Record<
       AppName,
-      { readonly epoch: number; readonly generation: number; readonly routes: readonly RouteSpec[] }
+      {
+        readonly epoch: number
+        readonly generation: number
+        readonly routes: readonly RouteSpec[]
+        readonly unserved?: readonly UnservedPath[] | undefined
+      }
     >
   >
   /** The address on which each route listens: `127.0.0.1:8103`. */

@@ -22,6 +22,8 @@ import {
   word,
 } from "./readers.ts"
 
+export type { RoutePath, UnservedPath } from "../core/model/route-options.ts"
+
 const dayMs = 86_400_000
 const timeout = number(1, dayMs)
 const pause = number(0, 60_000)
@@ -54,6 +56,14 @@ const optionReaders: { readonly [K in keyof RouteOptionValues]: Reader<RouteOpti
     `1 to ${maxima.maintenancePage} characters`,
   ),
   sha256: matching(/^[\da-f]{64}$/, "a SHA-256 hash in hexadecimal"),
+  paths: list(
+    object({
+      prefix: matching(/^(\/[\w.~-]+){1,20}$/, "a path such as /api"),
+      to: word,
+      from: word,
+      strip: flag,
+    }),
+  ),
 }
 
 const readOptions: Reader<RouteOptions> = object(

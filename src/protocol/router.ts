@@ -1,4 +1,5 @@
 import type { Intervention } from "../core/model/interventions.ts"
+import type { UnservedPath } from "../core/model/route-options.ts"
 import type { MirroredRequest } from "../core/responses/copied.ts"
 import type { AnonymousRequest } from "../core/responses/repeatable.ts"
 import type { ReportedUse } from "../core/responses/use.ts"
@@ -209,7 +210,12 @@ export type StateWire = {
   readonly apps: Readonly<
     Record<
       string,
-      { readonly epoch: number; readonly generation: number; readonly routes: readonly RouteTable[] }
+      {
+        readonly epoch: number
+        readonly generation: number
+        readonly routes: readonly RouteTable[]
+        readonly unserved?: readonly UnservedPath[]
+      }
     >
   >
   readonly listeners: Readonly<Record<string, string>>

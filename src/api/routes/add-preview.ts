@@ -4,7 +4,8 @@ import { valuesIn } from "../../core/model/configuration.ts"
 import { addressVariables } from "../../core/model/services.ts"
 import { usualPreviews } from "../../core/operations/preview.ts"
 import { isGone } from "../../core/operations/remove.ts"
-import { newestRelease } from "../../core/state/newest-release.ts"
+import type { Application, Preview } from "../../core/state/application.ts"
+import { headRelease, newestRelease } from "../../core/state/newest-release.ts"
 import { actorOf } from "../access.ts"
 import type { Previewed } from "../contract/fields.ts"
 import { ApiError, type ApiParts } from "../parts.ts"
@@ -24,7 +25,7 @@ export async function addPreview(
   const shown = presentState(parts, of)
   if (shown.source.preview)
     throw new ApiError("wrong-phase", `${of} is itself a preview; use ${shown.source.preview.of} instead`)
-  const { lasts, most } = newestRelease(shown)?.policy.previews ?? usualPreviews
+  const { lasts, most } = headRelease(shown)?.policy.previews ?? usualPreviews
   const app = nameOf(of, branch)
   const states = engine
     .apps()
@@ -44,7 +45,7 @@ export async function addPreview(
       `${of} has ${others.length} previews, which is the limit (\`previews.most\` in immunity.yaml); remove one first: immunity app remove ${others[0]?.app} --reason WHY`,
     )
   const until = parts.clock.now() + (minutes === undefined ? lasts : minutes * minute)
-  const source = { ...shown.source, branch, preview: { of, until } }
+  const source = { ...shown.source, branch, preview: { of, until, ...passwordOf(shown) } }
   if (!known) {
     const check = await engine.checkRepository(app, source)
     if (check.kind !== "well")
@@ -69,6 +70,19 @@ export async function addPreview(
       randomUUID(),
     )
   return { ...done, app, until }
+}
+
+/** The password of previews, or else that of the first region, with the value that applies there. */
+function passwordOf(app: Application): Pick<Preview, "password"> {
+  const { previews, regions: [first] = [] } = headRelease(app)?.policy ?? {}
+  const key = previews?.password ?? first?.password
+  if (key === undefined || !first) return {}
+  const value = valuesIn(app.configuration, first.name)[key]
+  if (value) return { password: { app: app.app, key, value } }
+  throw new ApiError(
+    "wrong-phase",
+    `previews of ${app.app} have the password ${key}, which has no value; set it first: immunity config set ${app.app} --secret ${key} --reason WHY`,
+  )
 }
 
 /** `feature/Checkout` of papi → `papi-feature-checkout`. */

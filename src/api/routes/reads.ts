@@ -334,7 +334,8 @@ export function readRouting(parts: ApiParts, app: string): readonly RouteView[] 
     (router?.apps[app]?.routes ?? []).flatMap((route): readonly RouteView[] => {
       const region = regions.find(({ name }) => routeName(app, name) === route.route)
       if (!region) return []
-      const { router: carriedBy = defaultRouter, mirror: _, skew: _skew, first, hosts, ...rest } = route
+      const { router: carriedBy = defaultRouter, mirror: _, skew: _skew, first, ...fields } = route
+      const { hosts, redirects, paths, passwordHash, ...rest } = fields
       const listen = router?.listeners[route.route] ?? route.listen
       const pools = route.pools.map((pool) => ({ ...pool, instances: [...pool.instances] }))
       const listed = first && { keys: [...first.keys], pool: first.pool }
@@ -342,6 +343,9 @@ export function readRouting(parts: ApiParts, app: string): readonly RouteView[] 
         {
           ...rest,
           hosts: hosts && [...hosts],
+          redirects: redirects && [...redirects],
+          paths: paths?.map(({ prefix, to }) => ({ prefix, to })),
+          hasPassword: passwordHash === undefined ? undefined : true,
           first: listed,
           pools,
           region: region.name,

@@ -9,6 +9,7 @@ import { treatmentOf } from "../../core/rollout/treatment.ts"
 import type { Application, Commit, Region } from "../../core/state/application.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
 import { webInstances } from "../../core/state/places.ts"
+import { addressesOf } from "../../core/state/region-addresses.ts"
 import { terminal } from "../../core/state/rollout.ts"
 import { blockOf, releaseOf } from "../../core/state/soundness.ts"
 import { crashLoopOf, webSize } from "../../core/status/crash-loops.ts"
@@ -46,7 +47,7 @@ export function appView(
     source: app.source.url,
     branch: app.source.branch,
     ...(app.external && { external: externalView(app, app.external, at) }),
-    preview: app.source.preview,
+    preview: app.source.preview && { of: app.source.preview.of, until: app.source.preview.until },
     paused: pausedBecause(app),
     behind: app.ahead && whyBehind(app.ahead),
     resume: resumeView(app),
@@ -104,13 +105,16 @@ function regionView(
   const last = Object.values(app.rollouts)
     .filter((rollout) => rollout.region === region.name && terminal(rollout.phase))
     .sort((a, b) => (b.endedAt ?? 0) - (a.endedAt ?? 0))[0]
+  const { listen, hosts, redirects, paths } = addressesOf(app, region)
   const unverified = ofKind(conditions, "awaiting-use").find((one) => one.region === region.name)?.unverified
   return {
     name: region.name,
     production: region.policy.production,
     treatment: newest && treatmentOf(newest.policy, region.policy),
-    listen: region.policy.listen.endsWith(":0") ? unnamed(app) : region.policy.listen,
-    hosts: region.policy.hosts && [...region.policy.hosts],
+    listen: listen.endsWith(":0") ? unnamed(app) : listen,
+    hosts: hosts && [...hosts],
+    redirects: redirects && [...redirects],
+    paths: paths?.map(({ prefix, app, region }) => ({ prefix, app, region })),
     serving: stable && {
       commit: shortCommit(stable.release),
       subject: app.releases[stable.release]?.subject ?? "",

@@ -12,6 +12,7 @@ import { percent } from "../../core/status/text.ts"
 import { costView } from "./cost.ts"
 import { releaseCommandConsequences } from "./release-command.ts"
 import { rollbackPlan } from "./rollback-plan.ts"
+import { settingConsequences } from "./rollback-settings.ts"
 
 /** The consequences of an action on a rollout, shown for confirmation. */
 export function consequencesOf(app: Application, rollout: Rollout, action: string, at: Instant): string[] {
@@ -43,6 +44,7 @@ export function consequencesOf(app: Application, rollout: Rollout, action: strin
           ...locks(rollout, "rollback"),
           ...irreversible(app, rollout),
           ...settings(app, rollout),
+          ...fileSettings(app, rollout),
         ]
       )
     case "resume":
@@ -80,6 +82,12 @@ function fromArtifact(app: Application, rollout: Rollout, at: Instant): string[]
 function settings(app: Application, rollout: Rollout): string[] {
   const changes = undoingSettings(app, rollout)
   return changes.length > 0 ? [`configuration keys that change: ${changedKeys(changes)}`] : []
+}
+
+function fileSettings(app: Application, rollout: Rollout): readonly string[] {
+  const region = app.regions.find(({ stable }) => stable === rollout.number)
+  const target = app.rollouts[fallbackPool(app, rollout) ?? 0]
+  return region && target ? settingConsequences(app, region, target.policy) : []
 }
 
 const voidWhen = ["the approval applies only to this artifact, configuration and evidence"]

@@ -14,6 +14,7 @@ import { activeIn, productionRegions, servedIn, stableIn } from "../../core/stat
 import { isSound } from "../../core/state/soundness.ts"
 import type { RollbackPlan } from "../contract/rollback-plan.ts"
 import { releaseCommandConsequences } from "./release-command.ts"
+import { settingConsequences } from "./rollback-settings.ts"
 
 type Rollback = Extract<Command, { type: "rollback" | "rollback-app" }>
 
@@ -58,6 +59,10 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
       keys.length === 0
         ? "the configuration does not change"
         : `configuration keys that change: ${keys.join(", ")}${"keepConfig" in command && command.keepConfig ? "" : " (--keep-config keeps the values that are serving)"}`,
+      ...regions.flatMap((region) => {
+        const to = destinations.find((one) => one.region === region.name)?.release
+        return to ? settingConsequences(app, region, to.policy) : []
+      }),
       ...(migrating
         ? releaseCommandConsequences(app, migrating, migrating.releaseCommand?.stoppedBy !== undefined, at)
         : []),

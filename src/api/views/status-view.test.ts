@@ -148,6 +148,7 @@ it.each<Subject>([
   { kind: "lease-uncertain" },
   { kind: "journal-unreadable" },
   { kind: "turn-failed" },
+  { kind: "address-unserved", region: "prod3", advice: "Share it." },
   { kind: "source-unreadable" },
   { kind: "server-unreachable", server: "a", isUsed: true },
   { kind: "router-degraded", server: "a" },

@@ -34,6 +34,10 @@ export function titleOf(event: Event): string {
       return `Region ${event.region} removed: closing its route and stopping its instances`
     case "override-granted":
       return `Locks and freezes${event.region === undefined ? "" : ` of ${event.region}`} overridden until ${new Date(event.until).toISOString()}: ${event.reason}`
+    case "addresses-withdrawn":
+      return `No longer served in ${event.region}: ${event.addresses.join(", ")}`
+    case "app-shared":
+      return `${event.other} may ${event.isShared ? "" : "no longer "}forward paths to this application`
     case "app-paused":
       return "Paused"
     case "servers-ahead":

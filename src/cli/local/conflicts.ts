@@ -1,4 +1,5 @@
 import type { AppView } from "../../api/contract/views.ts"
+import { namesOf } from "../../core/model/addresses.ts"
 import type { Policy } from "../../core/model/policy.ts"
 
 /**
@@ -21,11 +22,11 @@ export function conflictsWith(policy: Policy, apps: readonly AppView[]): readonl
       ),
     ),
   )
-  const named = policy.regions.flatMap(({ name, hosts = [] }) =>
+  const named = policy.regions.flatMap(({ name, ...names }) =>
     apps.flatMap(({ app, regions }) =>
       regions.flatMap((other) =>
-        hosts
-          .filter((host) => app !== policy.app && other.hosts?.includes(host))
+        namesOf(names)
+          .filter((host) => app !== policy.app && namesOf(other).includes(host))
           .map(
             (host) =>
               `${name} has the host ${host}, which ${other.name} of ${app} already uses; choose another host`,

@@ -21,6 +21,17 @@ export const nginxLacks = (routes: readonly RouteView[]): readonly string[] => [
       ...(keyed
         ? [`${view.route}: sticky clients may be reassigned (${own}), because nginx uses a different hash`]
         : []),
+      ...(view.paths ?? []).map(
+        ({ prefix, to }) => `${view.route}: ${prefix} is not forwarded to ${to}; add a location for it`,
+      ),
+      ...(view.redirects
+        ? [`${view.route}: ${view.redirects.join(", ")} are served instead of redirected`]
+        : []),
+      ...(view.hasPassword
+        ? [
+            `${view.route}: it has a password, so every request is denied until you replace "deny all" with auth_basic`,
+          ]
+        : []),
       ...(view.holdRequests
         ? [`${view.route}: holdRequests is not supported, so two releases overlap during a reload`]
         : []),
@@ -72,6 +83,7 @@ function route(view: RouteView): readonly string[] {
     ...assigned(view, name),
     ...listening,
     ...(view.sticky.by === "cookie" ? [`  add_header Set-Cookie $${name}_assigned always;`] : []),
+    ...(view.hasPassword ? ["  deny all;"] : []),
     "  client_max_body_size 0;",
     "  location / {",
     `    proxy_pass http://$${name}_pool;`,

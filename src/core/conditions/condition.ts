@@ -36,6 +36,7 @@ export type Subject =
   | { readonly kind: "fence-failed"; readonly server: ServerName }
   | { readonly kind: "routes-unknown"; readonly server: ServerName }
   | { readonly kind: "sessions-ignored" }
+  | { readonly kind: "address-unserved"; readonly region: RegionName; readonly advice: string }
   // Jobs and instances
   | { readonly kind: "job-blocked"; readonly job: JobId }
   | { readonly kind: "job-queued"; readonly job: JobId }
@@ -139,6 +140,8 @@ export function labelOf(subject: Subject): string {
       return `fence ${subject.server}`
     case "routes-unknown":
       return `routes ${subject.server}`
+    case "address-unserved":
+      return `address ${subject.region}`
     case "sessions-ignored":
       return "sessions"
     case "job-blocked":

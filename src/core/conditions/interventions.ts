@@ -37,6 +37,14 @@ const table: Readonly<Record<InterventionCause, Row>> = {
     happened: () => "ended in a redirect loop, because a CDN or proxy forwards HTTPS requests as plain HTTP",
     advice: () => "List its addresses in the region's trustedProxies, and make it send X-Forwarded-Proto.",
   },
+  "redirect-conflict": {
+    level: "errors",
+    forFewClients: "note",
+    noun: "request",
+    happened: () =>
+      "got redirected in a loop, because the application redirects to a name that the router redirects back",
+    advice: () => "Make that name the first of the region's host, and list the other one under redirect.",
+  },
   "untrusted-proxy": {
     level: "note",
     forFewClients: "ignored",

@@ -1,7 +1,15 @@
-import type { CommitId, RegionName, ReleaseId } from "./ids.ts"
+import type { AppName, CommitId, RegionName, ReleaseId } from "./ids.ts"
 
 /** A value of the configuration. Secrets arrive sealed and are opened only for an instance. */
 export type ConfigValue = { readonly plain: string } | { readonly sealed: string }
+
+/** The configuration key that protects a route. Without a value, nobody is admitted. */
+export type RoutePassword = {
+  /** The application for which the value was sealed. */
+  readonly app: AppName
+  readonly key: string
+  readonly value: ConfigValue | undefined
+}
 
 type Values = Readonly<Record<string, ConfigValue>>
 

@@ -9,6 +9,7 @@ const minute: Duration = 60_000
  */
 export const reportedFor = {
   "redirect-loop": 5 * minute,
+  "redirect-conflict": 5 * minute,
   "untrusted-proxy": 5 * minute,
   overloaded: 2 * minute,
   "no-connections": 2 * minute,

@@ -1,3 +1,4 @@
+import type { PathPolicy } from "./addresses.ts"
 import type { Cron } from "./cron.ts"
 import type { AppName, RegionName, ServerName } from "./ids.ts"
 import type { ServicePolicy } from "./services.ts"
@@ -243,6 +244,8 @@ export type PreviewsPolicy = {
   readonly most: number
   /** A host name whose star stands for the name of the branch. */
   readonly host?: string | undefined
+  /** As for a region; absent: that of the first region. */
+  readonly password?: string | undefined
 }
 
 export type HookStage = "before-build" | "before-traffic" | "after-success" | "after-rollback"
@@ -290,6 +293,11 @@ export type RegionPolicy = {
   readonly listen: string
   /** The route's host names on the shared listeners. */
   readonly hosts?: readonly string[] | undefined
+  /** Host names that are redirected to the first of `hosts`. */
+  readonly redirects?: readonly string[] | undefined
+  readonly paths?: readonly PathPolicy[] | undefined
+  /** The configuration key whose value visitors must enter. */
+  readonly password?: string | undefined
   /** Whether it serves production traffic. */
   readonly production: boolean
   /** Why it counts as production, or does not; absent in older releases. */

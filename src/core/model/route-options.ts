@@ -38,6 +38,18 @@ export const routeOptions = {
   customMaintenancePage: "html",
   /** A request with the key of this hash reaches the application during maintenance. */
   maintenanceKeyHash: "sha256",
+  /** The names among `hosts` that are redirected to the first of them. */
+  redirects: "names",
+  /** The names among `hosts` that give way to any other route that has them. */
+  formerHosts: "names",
+  /** A second address, which is served only if it is free. */
+  formerListen: "name",
+  /** Path prefixes that routes of other applications serve. */
+  paths: "paths",
+  /** The applications whose `paths` may lead here. */
+  sharedWith: "names",
+  /** Only requests with the password of this hash are served. */
+  passwordHash: "sha256",
 } as const satisfies Readonly<Record<string, keyof RouteOptionValues>>
 
 export type RouteOptionValues = {
@@ -49,7 +61,19 @@ export type RouteOptionValues = {
   readonly page: string
   readonly html: string
   readonly sha256: string
+  readonly paths: readonly RoutePath[]
 }
+
+export type RoutePath = {
+  readonly prefix: string
+  /** The name of the route that serves it. */
+  readonly to: string
+  /** The application with which that route must be shared. For a preview, it is the one that it shows. */
+  readonly from: string
+  readonly strip?: true | undefined
+}
+
+export type UnservedPath = RoutePath & { readonly route: string; readonly because: "no-route" | "not-shared" }
 
 export type RouteOptions = {
   readonly [K in keyof typeof routeOptions]?: RouteOptionValues[(typeof routeOptions)[K]] | undefined

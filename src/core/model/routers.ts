@@ -15,6 +15,8 @@ export type RouterFeatures = {
   readonly endpointCounts: boolean
   /** A custom maintenance page, and a bypass for operators. */
   readonly maintenanceOptions: boolean
+  /** Paths of other applications, redirected host names and passwords. */
+  readonly requestRules: boolean
 }
 
 /** The built-in router. */
@@ -32,6 +34,7 @@ const none: RouterFeatures = {
   unlimitedTimeouts: false,
   endpointCounts: false,
   maintenanceOptions: false,
+  requestRules: false,
 }
 
 const platform: RouterFeatures = { ...none, belongsToPlatform: true }
@@ -46,6 +49,7 @@ const routers: Readonly<Record<string, RouterFeatures>> = {
     handover: true,
     endpointCounts: true,
     maintenanceOptions: true,
+    requestRules: true,
   },
   haproxy: { ...none, unlimitedTimeouts: true },
   gateway: platform,

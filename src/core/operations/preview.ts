@@ -33,6 +33,7 @@ export function previewPolicy(policy: Policy, app: string, { of }: Preview): Pol
             size: 1,
             listen: "127.0.0.1:0",
             ...(host === undefined ? {} : { hosts: [host] }),
+            ...(first.paths && { paths: first.paths }),
             production: false,
             tests: first.tests,
             strategy: "blue-green",

@@ -5,11 +5,14 @@ import { holdForCapacity, refusedIn } from "../instances/capacity.ts"
 import { instancesFor, lastWeight } from "../instances/schedule.ts"
 import { isLeft, isLost, waitsForItsServer } from "../instances/servers.ts"
 import { targetWeights } from "../instances/traffic.ts"
+import { lostAddresses } from "../model/addresses.ts"
 import { formatDuration } from "../model/durations.ts"
+import { shortCommit } from "../model/ids.ts"
 import { testJob } from "../model/test-jobs.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Region } from "../state/application.ts"
 import { awaitsReleaseCommand, runningIn, webInstances } from "../state/places.ts"
+import { addressesOf } from "../state/region-addresses.ts"
 import { type Rollout, regionPolicy, type TestRun, type Underway } from "../state/rollout.ts"
 import { endBisectionTest } from "./end-bisection-test.ts"
 import { describeEvidence } from "./evidence-summary.ts"
@@ -85,7 +88,14 @@ function succeed(draft: Draft, rollout: Rollout, because: string): void {
   if (Math.min(observed, targets) < all - 0.01 || !region || !agreed(region)) return
   if (!live(rollout, region).some(({ state }) => state === "ready") || !workersAreReady(rollout, region))
     return
+  const before = addressesOf(draft.state, region)
   draft.conclude({ type: "rollout-succeeded", rollout: rollout.number }, because)
+  const addresses = lostAddresses(before, addressesOf(draft.state, draft.region(region.name) ?? region))
+  if (addresses.length > 0)
+    draft.conclude(
+      { type: "addresses-withdrawn", region: region.name, addresses },
+      `${region.name} no longer serves ${addresses.join(", ")}, because immunity.yaml of ${shortCommit(rollout.release)} does not list ${addresses.length === 1 ? "it" : "them"}. To keep an old host name working, list it under redirect`,
+    )
 }
 
 /** Whether all routers of the region report the same: only then do its weights sum to 100. */

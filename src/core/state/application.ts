@@ -1,4 +1,4 @@
-import type { Configuration } from "../model/configuration.ts"
+import type { Configuration, RoutePassword } from "../model/configuration.ts"
 import type { Spent } from "../model/false-alarms.ts"
 import type {
   AppName,
@@ -32,6 +32,8 @@ export type Application = {
   /** Set if another system deploys the application, which then has no source or regions. */
   readonly external?: External | undefined
   readonly paused: { readonly by: string; readonly reason: string; readonly at: Instant } | undefined
+  /** The applications that may forward paths of their addresses to this one. */
+  readonly sharedWith?: readonly AppName[] | undefined
   /** Suspends locks and freezes, in one region or in all. */
   readonly override?: {
     readonly by: string
@@ -147,7 +149,12 @@ export type Source = {
 }
 
 /** The application shows a branch of another one, and is removed at its end. */
-export type Preview = { readonly of: AppName; readonly until: Instant }
+export type Preview = {
+  readonly of: AppName
+  readonly until: Instant
+  /** From the other application, so that the branch can neither read nor remove it. */
+  readonly password?: RoutePassword | undefined
+}
 
 export const sameSource = (a: Source, b: Source): boolean =>
   a.url === b.url && a.branch === b.branch && (a.folder ?? "") === (b.folder ?? "")
@@ -254,6 +261,8 @@ export type Region = {
   readonly policy: RegionPolicy
   /** The pool that serves; a pool is named by the rollout that created it. */
   readonly stable: RolloutNumber | undefined
+  /** While an older commit serves: the rollout of the newest commit that has served, whose addresses stay. */
+  readonly addressedBy?: RolloutNumber | undefined
   /** Standby pools kept for instant rollback, newest first. */
   readonly kept: readonly RolloutNumber[]
   /** The rollout that is queued or in progress. */

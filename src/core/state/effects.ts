@@ -1,4 +1,4 @@
-import type { ConfigValue } from "../model/configuration.ts"
+import type { ConfigValue, RoutePassword } from "../model/configuration.ts"
 import type { ExplorationSpec } from "../model/exploration.ts"
 import type {
   AppName,
@@ -242,6 +242,8 @@ export type RouteSpec = RouteOptions & {
   readonly listen: string
   /** Host names under which the router's shared addresses lead here too. */
   readonly hosts?: readonly string[] | undefined
+  /** The control plane replaces it with `passwordHash` before it sends the route. */
+  readonly password?: RoutePassword | undefined
   /** See `RegionPolicy.platform`. */
   readonly platform?: Readonly<Record<string, unknown>> | undefined
   /** Plain HTTP without TLS, because only tests and mirrors on the same server use it. */

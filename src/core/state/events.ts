@@ -1,5 +1,6 @@
 import type { ConfigChange } from "../model/configuration.ts"
 import type {
+  AppName,
   CommitId,
   Digest,
   GroupId,
@@ -67,6 +68,13 @@ export type Event =
   | { readonly type: "app-cleared" }
   /** Its route is removed and its instances are stopped. */
   | { readonly type: "region-removed"; readonly region: RegionName; readonly reason: string }
+  /** The region has begun to serve a commit whose file lacks these addresses. */
+  | {
+      readonly type: "addresses-withdrawn"
+      readonly region: RegionName
+      readonly addresses: readonly string[]
+    }
+  | { readonly type: "app-shared"; readonly other: AppName; readonly isShared: boolean }
   | { readonly type: "app-paused"; readonly reason: string }
   /** Servers show instances or pools of rollouts that this journal lacks. */
   | { readonly type: "servers-ahead"; readonly seen: readonly string[]; readonly latest: RolloutNumber }

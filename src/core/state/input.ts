@@ -3,6 +3,7 @@ import type { ConfigChange } from "../model/configuration.ts"
 import type { ExplorationSummary } from "../model/exploration.ts"
 import type { Gap, Hint } from "../model/finding.ts"
 import type {
+  AppName,
   CommitId,
   Digest,
   GroupId,
@@ -117,6 +118,8 @@ export type Command =
   /** Resumes a held rollout or dismisses a suspicion of its release; or resumes the paused application. */
   | { readonly type: "resume"; readonly rollout: RolloutNumber | undefined; readonly reason: string }
   | { readonly type: "pause"; readonly reason: string }
+  /** Whether `other` may forward paths of its addresses to the application. */
+  | { readonly type: "share"; readonly other: AppName; readonly isShared: boolean; readonly reason: string }
   /** The release changes these response paths intentionally. */
   | {
       readonly type: "accept-answers"

@@ -53,6 +53,8 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
         `The router on server ${condition.server} has a problem`,
         "Fix it, and the router recovers automatically.",
       ]
+    case "address-unserved":
+      return [`An address of ${condition.region} does not work as declared`, condition.advice]
     case "sessions-ignored":
       return [
         "Sessions held in memory may be lost",

@@ -1,3 +1,4 @@
+import { addressConditions } from "../../core/conditions/addresses.ts"
 import { type Condition, labelOf } from "../../core/conditions/condition.ts"
 import { instanceInterventionConditions } from "../../core/conditions/interventions.ts"
 import { backupServer } from "../../core/model/backups.ts"
@@ -45,6 +46,7 @@ export function recordServerConditions(
   if (cluster.servers.has(backupServer))
     conditions.set({ kind: "backup-failing" }, failedBackup(state, cluster))
   recordInterventions(conditions, state, cluster)
+  recordAddresses(conditions, state, cluster)
   const unkept = unkeptFilesCondition(
     [...cluster.servers.values()].flatMap(({ server, unkeptFiles = [] }) =>
       unkeptFiles.filter(({ app }) => app === state.app).map((report) => ({ ...report, server })),
@@ -63,6 +65,18 @@ function recordInterventions(conditions: ConditionSet, state: Application, { ser
   const found = reports.length === 0 ? [] : instanceInterventionConditions(state, reports)
   conditions.clearWhere(
     (known) => known.kind === "intervention" && !found.some((one) => labelOf(one) === labelOf(known)),
+  )
+  for (const condition of found) conditions.add(condition)
+}
+
+function recordAddresses(conditions: ConditionSet, state: Application, { servers }: ClusterView): void {
+  const reports = [...servers.values()].flatMap(({ server, router }) => {
+    const table = router?.apps[state.app]
+    return table ? [{ server, ...table }] : []
+  })
+  const found = addressConditions(state, reports)
+  conditions.clearWhere(
+    (known) => known.kind === "address-unserved" && !found.some(({ region }) => region === known.region),
   )
   for (const condition of found) conditions.add(condition)
 }

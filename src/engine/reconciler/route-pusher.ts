@@ -7,6 +7,7 @@ import type { Agent } from "../../ports/agent.ts"
 import type { ClusterView } from "../cluster/cluster-view.ts"
 import { sparing } from "../cluster/orphans.ts"
 import { routesOfReplica, routesOn } from "../cluster/replicas.ts"
+import { withPasswordHash } from "../unseal.ts"
 import type { CommandChannel } from "./command-channel.ts"
 
 /** A routing table with its text, for comparison. */
@@ -89,7 +90,7 @@ export class RoutePusher {
     signal: AbortSignal,
   ): Promise<boolean> {
     const channel = this.#channel
-    const { clock, pace } = channel.parts
+    const { clock, pace, sealer } = channel.parts
     const { server } = agent
     const { router, at: observedAt } = cluster.servers.get(server) ?? {}
     const known = router?.apps[channel.app]
@@ -112,7 +113,11 @@ export class RoutePusher {
     try {
       const { fence, response } = await channel.send(signal, async (fence, limit) => ({
         fence,
-        response: await agent.setRoutes(fence, routes, limit),
+        response: await agent.setRoutes(
+          fence,
+          routes.map((route) => withPasswordHash(sealer, route)),
+          limit,
+        ),
       }))
       channel.recordResult({ kind: "routes-unknown", server }, response)
       if (response.kind === "refused") return false

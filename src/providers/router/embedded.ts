@@ -72,10 +72,11 @@ function routerOver(control: Connection, stats: Connection): Omit<EmbeddedRouter
       return {
         pid: state.pid,
         version: state.version ?? "0.1.0",
-        apps: mapValues(state.apps, ({ epoch, generation, routes }) => ({
+        apps: mapValues(state.apps, ({ epoch, generation, routes, unserved }) => ({
           epoch,
           generation,
           routes: routes.map(fromWire),
+          ...(unserved && { unserved }),
         })),
         listeners: state.listeners,
         inFlight: mapValues(state.instances, ({ inFlight }) => inFlight),

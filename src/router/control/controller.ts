@@ -6,6 +6,7 @@ import type { Fence, GroupMembers, RouteTable, TableUpdate } from "../../protoco
 import type { ReleaseResult, RouterSnapshot } from "../../protocol/router.ts"
 import type { Log } from "../log.ts"
 import type { DataPlane } from "../workers/data-plane.ts"
+import { portOf } from "../workers/entrypoints.ts"
 import type { WantedListener } from "../workers/listeners.ts"
 import type { CertificateKeeper, CertificateProblem, ServedCertificate } from "./certificate-keeper.ts"
 import { Discovery } from "./discovery.ts"
@@ -23,7 +24,7 @@ import {
 } from "./routing-state.ts"
 import { mergeSnapshot } from "./snapshot.ts"
 import type { StateFile } from "./state-file.ts"
-import { allToStable, weightOf } from "./table.ts"
+import { allToStable, formerListenerOf, weightOf } from "./table.ts"
 
 export type ControllerOptions = {
   readonly file: StateFile
@@ -323,6 +324,11 @@ export class Controller {
       port: routingState.ports[route],
       ...(plain ? { plain } : {}),
     }))
+    const former = routes.flatMap(({ route, formerListen: listen }) =>
+      listen === undefined || own.some((one) => portOf(one.listen) === portOf(listen))
+        ? []
+        : [{ route: formerListenerOf(route), listen, port: undefined, isOptional: true }],
+    )
     const { http, https } = this.#shared
     const hosts = hostsOf(routingState)
     const shared = { port: undefined, shared: true }
@@ -332,6 +338,7 @@ export class Controller {
         ? [{ ...shared, route: "http", listen: http, plain: true }]
         : []),
       ...(https !== undefined && this.#hasHttps(hosts) ? [{ ...shared, route: "https", listen: https }] : []),
+      ...former,
     ]
   }
 

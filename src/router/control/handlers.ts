@@ -6,6 +6,7 @@ import type { CertificateKeeper } from "./certificate-keeper.ts"
 import type { Controller } from "./controller.ts"
 import { allRoutes } from "./routing-state.ts"
 import { snapshotOf } from "./snapshot.ts"
+import { unservedPaths } from "./unserved-paths.ts"
 
 /** Copying certificates or snapshots does not show that rollouts are supervised, so it does not count as contact. */
 export function bindControl(
@@ -59,10 +60,10 @@ export const bindStats = (controller: Controller, dataPlane: DataPlane): readonl
 
 async function stateOf(controller: Controller, dataPlane: DataPlane, startedAt: number): Promise<StateWire> {
   const { routingState, degraded, certificates, certificateTroubles } = controller
-  const apps = Object.entries(routingState.apps).map(([app, { epoch, generation, routes }]) => [
-    app,
-    { epoch, generation, routes },
-  ])
+  const apps = Object.entries(routingState.apps).map(([app, { epoch, generation, routes }]) => {
+    const unserved = unservedPaths(routes, routingState)
+    return [app, { epoch, generation, routes, ...(unserved.length > 0 && { unserved }) }]
+  })
   return {
     pid: process.pid,
     startedAt,

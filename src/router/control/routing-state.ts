@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util"
 import { RpcError } from "../../protocol/errors.ts"
 import type { Fence, RouteTable, TableUpdate } from "../../protocol/route-table.ts"
 import type { AppEntry } from "../../protocol/router.ts"
+import { ownHosts } from "./table.ts"
 
 /** The router's complete durable state. */
 export type RoutingState = {
@@ -110,7 +111,7 @@ function refuseReleased(routingState: RoutingState, routes: readonly RouteTable[
 /** Throws if a route or an instance belongs to another application. */
 function refuseForeign(routingState: RoutingState, command: TableUpdate): void {
   const mine = new Set(command.routes.map((route) => route.route))
-  const hosts = new Set(command.routes.flatMap((route) => route.hosts ?? []))
+  const hosts = new Set(command.routes.flatMap(ownHosts))
   const ids = new Set(
     command.routes.flatMap((route) => route.pools.flatMap((pool) => pool.instances.map((one) => one.id))),
   )
@@ -118,7 +119,7 @@ function refuseForeign(routingState: RoutingState, command: TableUpdate): void {
     if (app === command.app) continue
     for (const route of entry.routes) {
       if (mine.has(route.route)) throw new RpcError("invalid", `route ${route.route} belongs to ${app}`)
-      const host = route.hosts?.find((one) => hosts.has(one))
+      const host = ownHosts(route).find((one) => hosts.has(one))
       if (host !== undefined)
         throw new RpcError(
           "address-in-use",

@@ -39,3 +39,10 @@ export function weightOf(instance: string, routes: Iterable<RouteTable>): number
     }
   return weight
 }
+
+/** The host names of a route that do not give way to another. */
+export const ownHosts = ({ hosts = [], formerHosts }: RouteTable): readonly string[] =>
+  formerHosts ? hosts.filter((host) => !formerHosts.includes(host)) : hosts
+
+/** The name of the listener on a route's `formerListen`. */
+export const formerListenerOf = (route: string): string => `${route}/former`

@@ -19,6 +19,7 @@ const phrases: Readonly<Record<number, string>> = {
   303: "See Other",
   308: "Permanent Redirect",
   400: "Bad Request",
+  401: "Unauthorized",
   404: "Not Found",
   405: "Method Not Allowed",
   408: "Request Timeout",
@@ -43,13 +44,15 @@ export function writeErrorResponse(response: ErrorResponse, close: boolean, isHe
     response.reason === "maintenance" ? ["text/html", 60, pagePolicy] : ["text/plain", 1, ""]
   const retry = response.status === 503 ? `Retry-After: ${retrySeconds}\r\n` : ""
   const allow = response.status === 405 ? "Allow: GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS\r\n" : ""
+  const challenge =
+    response.status === 401 ? 'WWW-Authenticate: Basic realm="Protected", charset="UTF-8"\r\n' : ""
   const pool = response.pool === undefined ? "" : `x-immunity-pool: ${response.pool}\r\n`
   const location = response.location === undefined ? "" : `Location: ${response.location}\r\n`
   return (
     `HTTP/1.1 ${response.status} ${phrases[response.status] ?? "Error"}\r\nContent-Type: ${type}; charset=utf-8\r\n` +
     `Cache-Control: no-store\r\nContent-Length: ${Buffer.byteLength(body)}\r\n` +
     `${policy}${response.cookies ?? ""}` +
-    `x-immunity-router: ${response.reason}\r\n${location}${retry}${allow}${pool}${close ? "Connection: close\r\n" : ""}\r\n` +
+    `x-immunity-router: ${response.reason}\r\n${location}${retry}${allow}${challenge}${pool}${close ? "Connection: close\r\n" : ""}\r\n` +
     (isHead ? "" : body)
   )
 }

@@ -45,6 +45,8 @@ export type Origin = {
   readonly requestId: string
   /** The original client and host, as a trusted proxy reported them. */
   readonly forwarded?: { readonly client: string | undefined; readonly host: string | undefined }
+  /** Set-Cookie lines that the router adds to the response. */
+  readonly cookies?: string
   /** Marks a mirrored request; the caller has removed headers that identify a user. */
   readonly isMirrored?: boolean
 }

@@ -186,7 +186,7 @@ export class Exchange implements Receiver, Ticking {
     const pool = member?.pool ?? ""
     const isSecure = this.#record.origin.isSecure === true
     this.#assignment.observe(head)
-    const cookies = this.#assignment.cookies(head, pool, isSecure)
+    const cookies = (this.#record.origin.cookies ?? "") + this.#assignment.cookies(head, pool, isSecure)
     const exposed = this.#route.table.expose ? `x-immunity-pool: ${pool}\r\n` : ""
     const response = this.#assignment.withCacheControl(head, pool, cookies)
     const session = member ? this.#assignment.sessionCookies(response, member, isSecure) : ""

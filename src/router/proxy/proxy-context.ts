@@ -32,6 +32,7 @@ export type ProxyContext = {
   readonly underWay: DenseSet<Ticking>
   /** The number of requests that are being repeated now. */
   readonly replays: { active: number }
+  readonly routeOf: (name: string) => Route | undefined
   readonly requestId: () => string
   /** A new value for the cookie that identifies a user. */
   readonly userId: () => string

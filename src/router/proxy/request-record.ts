@@ -14,6 +14,7 @@ import { FollowedRequest } from "../usage/followed-request.ts"
 import type { AccessEntry } from "./access-log.ts"
 import type { Assignment } from "./assignment.ts"
 import type { Failure } from "./counters.ts"
+import { visitorOf } from "./https-redirect.ts"
 import type { MirrorPair } from "./mirror-counters.ts"
 import type { ProxyContext } from "./proxy-context.ts"
 import type { Member, Route } from "./route.ts"
@@ -112,13 +113,19 @@ export class RequestRecord implements AccessEntry {
     this.#latency = this.#context.now() - this.#attemptAt
     if (this.isGrpc && head.status === 200) this.#deferred = head
     else this.#count(head)
-    if (head.status > 300 && head.status < 309)
-      this.route.counters.redirected(this.request, this.origin, headerValue(head.headers, "location") ?? "")
+    if (head.status > 300 && head.status < 309) this.#redirected(headerValue(head.headers, "location") ?? "")
     const isEndless = isEventStream(head)
     if (isEndless) this.#counted?.succeeded(false)
     if (isEndless) this.#followed?.succeeded(undefined)
     if ((this.#counted || this.#followed) && !this.isGrpc) this.#inspect(head)
     return isEndless
+  }
+
+  #redirected(location: string): void {
+    const { route, request, origin } = this
+    route.counters.redirected(request, origin, location)
+    if (route.rules?.causesLoop(request, location))
+      route.counters.interventions.add("redirect-conflict", visitorOf(request, origin))
   }
 
   /** Undefined unless the tunnel is a WebSocket that is counted by endpoint. */

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import type { RouteTable } from "../../protocol/route-table.ts"
 import type { Stats } from "../../protocol/router.ts"
 import type { HealthMarks } from "../control/health-checks.ts"
-import { reachableUntil, weightOf } from "../control/table.ts"
+import { formerListenerOf, ownHosts, reachableUntil, weightOf } from "../control/table.ts"
 import { writeErrorResponse } from "../http/error-response.ts"
 import { ClientSession } from "../http2/client-session.ts"
 import type { Log } from "../log.ts"
@@ -44,6 +44,7 @@ export class ReverseProxy {
   readonly #routes = new Map<string, Route>()
   /** Routes by host name. */
   #hosts: ReadonlyMap<string, Route> = new Map()
+  #formerListeners: ReadonlyMap<string, Route> = new Map()
   readonly #instances = new Map<string, Instance>()
   /** When each instance without weight starts to drain; in the future while open tabs can reach it. */
   readonly #idleSince = new Map<string, number>()
@@ -83,6 +84,7 @@ export class ReverseProxy {
       after: (ms) => this.#time.lived + limits.tick + ms,
       underWay: this.#underWay,
       replays: { active: 0 },
+      routeOf: (name) => this.#routes.get(name),
       requestId: () => {
         requests += 1
         return `${prefix}-${requests.toString(36)}`
@@ -101,8 +103,9 @@ export class ReverseProxy {
     this.#timer = setInterval(() => this.#tick(), limits.tick)
   }
 
+  /** The route of a listener. */
   routeOf(name: string): Route | undefined {
-    return this.#routes.get(name)
+    return this.#routes.get(name) ?? this.#formerListeners.get(name)
   }
 
   /** The route for a Host header, on addresses that several routes share. */
@@ -151,8 +154,11 @@ export class ReverseProxy {
       route.letGo()
     }
     for (const table of tables) this.#route(table).apply(table, (id) => this.#instance(id), this.#time.ticked)
-    this.#hosts = new Map(
-      tables.flatMap((table) => (table.hosts ?? []).map((host) => [host, this.#route(table)] as const)),
+    const entries = (namesOf: (table: RouteTable) => readonly string[] | undefined) =>
+      tables.flatMap((table) => (namesOf(table) ?? []).map((name) => [name, this.#route(table)] as const))
+    this.#hosts = new Map([...entries(({ formerHosts }) => formerHosts), ...entries(ownHosts)])
+    this.#formerListeners = new Map(
+      entries(({ route, formerListen }) => (formerListen ? [formerListenerOf(route)] : [])),
     )
     for (const route of this.#routes.values()) route.letGo()
     this.#forgetInstances(wanted)

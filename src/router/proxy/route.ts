@@ -9,6 +9,7 @@ import { pointOf } from "./hash-point.ts"
 import type { Instance } from "./instance.ts"
 import type { Limits } from "./limits.ts"
 import { cutOrder, evenPoints, poolAt } from "./pool-selection.ts"
+import { RequestRules } from "./request-rules.ts"
 import { type SelectionFunction, selections } from "./selection-functions.ts"
 import { SlowStart } from "./slow-start.ts"
 import { TrustedProxies } from "./trusted-proxies.ts"
@@ -61,6 +62,7 @@ export class Route {
   diversion: Diversion | undefined
   /** Undefined unless the route names any. */
   proxies: TrustedProxies | undefined
+  rules: RequestRules | undefined
   readonly #limits: Limits
   readonly #random: () => number
   readonly #nextPoint: () => number
@@ -93,6 +95,7 @@ export class Route {
     this.#slowStart.apply(table, now)
     this.pins = table.skew && new ReleasePins(table)
     this.diversion = Diversion.of(table)
+    this.rules = RequestRules.of(table)
     this.pageLoads.setHosts(table.hosts ?? [])
     this.proxies = table.trustedProxies && new TrustedProxies(table.trustedProxies)
     if (table.sticky.by !== "address") this.counters.sawAddress(undefined)

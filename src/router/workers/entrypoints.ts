@@ -43,7 +43,8 @@ export function sharedEntrypoint(
     route: clients.routeOfHost,
     unrouted: at.isSecure ? misdirected : unknownHost,
   }
-  if (at.isSecure || !certificates) return shared
+  if (!certificates) return shared
+  if (at.isSecure) return { ...shared, lacksCertificate: (host) => !certificates.isEverywhere(host) }
   const port = portOf(at.address)
   return {
     ...shared,

@@ -17,6 +17,8 @@ export type WantedListener = {
   readonly plain?: boolean
   /** Serves every route that has host names; while it cannot be opened, all others are. */
   readonly shared?: boolean
+  /** It is left out if its address is in use. */
+  readonly isOptional?: boolean
 }
 
 type Listener = {
@@ -110,6 +112,7 @@ export class Listeners {
           fresh.push(listener)
           next.push(assigned(listener, want))
         } catch (error) {
+          if (want.isOptional) continue
           if (!want.shared) throw error
           failed.set(want.route, errorText(error))
         }

@@ -31,6 +31,11 @@ export const RouteView = Type.Object({
   router: Type.String(),
   listen: Type.String(),
   hosts: maybe(Type.Array(Type.String())),
+  /** The names among `hosts` that are redirected. */
+  redirects: maybe(Type.Array(Type.String())),
+  /** Path prefixes, each with the route that serves it. */
+  paths: maybe(Type.Array(Type.Object({ prefix: Type.String(), to: Type.String() }))),
+  hasPassword: maybe(Type.Boolean()),
   salt: Type.String(),
   sticky: Type.Object({ by: Type.String(), name: maybe(Type.String()) }),
   /** How a user's key selects a pool; absent: the router's default. */
@@ -131,6 +136,10 @@ export const RegionView = Type.Object({
   listen: Type.String(),
   /** The region's host names on the shared listeners. */
   hosts: maybe(Type.Array(Type.String())),
+  /** Host names that are redirected to the first of `hosts`. */
+  redirects: maybe(Type.Array(Type.String())),
+  /** Path prefixes that other applications serve. */
+  paths: maybe(Type.Array(Type.Object({ prefix: Type.String(), app: Type.String(), region: Type.String() }))),
   serving: maybe(
     Type.Object({
       commit: Type.String(),

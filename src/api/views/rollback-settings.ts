@@ -1,0 +1,106 @@
+import { isDeepStrictEqual } from "node:util"
+import {
+  type Addresses,
+  afterRollback,
+  declaredAddresses,
+  lostAddresses,
+} from "../../core/model/addresses.ts"
+import type { Policy, RegionPolicy } from "../../core/model/policy.ts"
+import type { Application, Region } from "../../core/state/application.ts"
+import { stableIn } from "../../core/state/places.ts"
+import { addressesOf } from "../../core/state/region-addresses.ts"
+import { regionPolicy } from "../../core/state/rollout.ts"
+
+type Setting = (policy: Policy, region: RegionPolicy) => unknown
+
+/** The keys that `config/keys.yaml` marks as `rollback: restored`, each with the value that it resolves to. */
+const restoredKeys: Readonly<Record<string, Setting>> = {
+  build: ({ build }) => ({ ...build, static: undefined }),
+  start: ({ run, build }) => (build.static === undefined ? run.start : undefined),
+  static: ({ run, build }) => build.static && [build.static, run.start, build.env],
+  processes: ({ processes, schedules }) => [processes, schedules],
+  "services.NAME.variables": ({ run }) => run.services?.map(({ name, variables }) => [name, variables]),
+  router: ({ router }) => router,
+  "run.protocol": ({ run }) => run.protocol,
+  "run.health": ({ run }) => run.health,
+  "run.drain": ({ run }) => run.drain,
+  "run.memory": ({ run }) => run.memory,
+  "run.cpus": ({ run }) => run.cpus,
+  "run.env": ({ run }) => run.env,
+  "run.config": ({ run }) => run.config,
+  "run.pod": ({ run }) => run.pod,
+  "run.data": ({ run }) => [run.data, run.dataFiles],
+  "run.writable": ({ run }) => [run.writable, run.privateLayer],
+  "regions[].servers": (_, { servers }) => servers,
+  "regions[].aws": (_, { platform }) => platform?.aws,
+  "regions[].autoscale": (_, { autoscale }) => autoscale,
+  "regions[].traffic": (_, { production }) => production,
+  "regions[].sticky": (_, region) => [
+    region.sticky,
+    region.sessions,
+    region.affinity,
+    region.first,
+    region.selection,
+  ],
+  "regions[].holdRequests": (_, { holdRequests }) => holdRequests,
+  "regions[].failures": (_, { failures }) => failures,
+  gateway: (_, { platform }) => platform?.gateway,
+  drift: ({ drift }) => drift,
+  failures: ({ failures }) => failures?.every && [failures.every, failures.between],
+  maxAge: ({ failures }) => failures?.maxAge,
+  drill: ({ drill }) => drill,
+  timeouts: ({ timeouts }) => timeouts,
+  skewProtection: ({ skewProtection }) => skewProtection,
+  skewCookie: ({ skewCookie }) => skewCookie,
+}
+
+/** The keys of immunity.yaml that get another value in a region that returns from one policy to another. */
+export function keysThatChange(from: Policy, to: Policy, name: string): readonly string[] {
+  const [before, after] = [from, to].map(({ regions }) => regions.find((region) => region.name === name))
+  if (!before || !after) return []
+  return Object.entries(restoredKeys).flatMap(([key, read]) =>
+    // As JSON, because a stored policy lacks the keys that are undefined in a new one.
+    isDeepStrictEqual(asJson(read(from, before)), asJson(read(to, after))) ? [] : key,
+  )
+}
+
+const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify([value]))
+
+/** What a rollback to this policy changes in a region besides its code and its configuration. */
+export function settingConsequences(app: Application, region: Region, target: Policy): readonly string[] {
+  const serving = stableIn(app, region)
+  const older = target.regions.find(({ name }) => name === region.name)
+  if (!serving || !older) return []
+  const keys = keysThatChange(serving.policy, target, region.name).map((key) => key.replace("regions[].", ""))
+  const unmounted = dataOf(serving.policy).filter((path) => !dataOf(target).includes(path))
+  const newest = app.rollouts[region.addressedBy ?? 0] ?? serving
+  const [now, declared] = [addressesOf(app, region), declaredAddresses(target, older)]
+  const next = afterRollback(declaredAddresses(newest.policy, regionPolicy(newest)), declared, older.servers)
+  return [
+    ...lineFor(keys, `${region.name}: keys of immunity.yaml that return to their older values`),
+    ...lineFor(
+      unmounted,
+      `CAREFUL: in ${region.name}, the older release neither sees nor keeps files in these data folders, whose contents stay on the server`,
+    ),
+    ...addressConsequences(region.name, now, next, declared),
+  ]
+}
+
+const addressConsequences = (
+  region: string,
+  now: Addresses,
+  next: Addresses,
+  declared: Addresses,
+): readonly string[] => [
+  ...lineFor(
+    lostAddresses(next, declared),
+    `${region}: addresses that stay although the older file lacks them, so check that the older release accepts them`,
+  ),
+  ...lineFor(lostAddresses(next, now), `${region}: addresses of the older file that are served again`),
+  ...lineFor(lostAddresses(now, next), `CAREFUL: ${region} no longer serves`),
+]
+
+const dataOf = ({ run }: Policy): readonly string[] => [...(run.data ?? []), ...(run.dataFiles ?? [])]
+
+const lineFor = (items: readonly string[], label: string): readonly string[] =>
+  items.length > 0 ? [`${label}: ${items.join(", ")}`] : []

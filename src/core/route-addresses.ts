@@ -1,0 +1,60 @@
+import { namesOf } from "./model/addresses.ts"
+import { type RoutePassword, valuesIn } from "./model/configuration.ts"
+import type { Application, Region } from "./state/application.ts"
+import type { RouteSpec } from "./state/effects.ts"
+import { routeName } from "./state/input.ts"
+import { addressesOf, servingRollout } from "./state/region-addresses.ts"
+
+type RouteAddresses = Pick<
+  RouteSpec,
+  | "router"
+  | "listen"
+  | "hosts"
+  | "redirects"
+  | "formerHosts"
+  | "formerListen"
+  | "paths"
+  | "sharedWith"
+  | "password"
+  | "trustedProxies"
+  | "routers"
+>
+
+/** The part of a region's route that says which requests reach it. */
+export function routeAddresses(app: Application, region: Region): RouteAddresses {
+  const addresses = addressesOf(app, region)
+  const { router, listen, hosts, redirects, formerHosts, formerListen, paths, trustedProxies, routers } =
+    addresses
+  const from = app.source.preview?.of ?? app.app
+  const password = app.source.preview?.password ?? passwordOf(app, region, addresses.password)
+  return {
+    router,
+    listen,
+    ...(hosts && { hosts: namesOf(addresses) }),
+    ...(redirects?.length ? { redirects } : {}),
+    ...(formerHosts && { formerHosts }),
+    ...(formerListen && { formerListen }),
+    ...(paths && {
+      paths: paths.map(({ prefix, strip, ...to }) => ({
+        prefix,
+        to: routeName(to.app, to.region),
+        from,
+        ...(strip && { strip }),
+      })),
+    }),
+    ...(app.sharedWith && { sharedWith: app.sharedWith }),
+    ...(password && { password }),
+    ...(trustedProxies && { trustedProxies }),
+    ...(routers && { routers }),
+  }
+}
+
+/** A new value applies at once. A rollback to a configuration without the key keeps the value that served. */
+function passwordOf(app: Application, region: Region, key: string | undefined): RoutePassword | undefined {
+  if (key === undefined) return undefined
+  const served = app.rollouts[region.addressedBy ?? 0] ?? servingRollout(app, region)
+  const value = [app.configuration, app.releases[served?.release ?? ""]?.configuration]
+    .map((configuration) => configuration && valuesIn(configuration, region.name)[key])
+    .find((found) => found !== undefined)
+  return { app: app.app, key, value }
+}

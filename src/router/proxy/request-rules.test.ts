@@ -1,0 +1,176 @@
+import { describe, expect, it } from "vitest"
+import { passwordHash, unattainableHash } from "../../lib/route-password.ts"
+import { fetchFrom, instance, named, nobody, pool, routeTo, TestRouter } from "../router.fixture.ts"
+
+const echo = (name) =>
+  instance(({ url, headers }, response) =>
+    response
+      .setHeader("cache-control", "public, max-age=60")
+      .end([name, url, headers["x-forwarded-prefix"], headers.authorization].filter(Boolean).join(" ")),
+  )
+
+let generation = 0
+const setRoute = (router, app, server, options = {}) => {
+  generation += 1
+  const routes = [{ ...routeTo([pool(`${app}-1`, 100, server)], options), route: `${app}/prod` }]
+  return router.control("PUT", "/table", { app, epoch: 1, generation, routes })
+}
+
+async function sharedRouter() {
+  const http = await nobody()
+  const router = await TestRouter.open({}, { shared: { http, https: undefined } })
+  const get = (host, path = "/", headers = {}) => fetchFrom(http, { path, headers: { host, ...headers } })
+  return { router, get }
+}
+
+describe("paths", () => {
+  const paths = [
+    { prefix: "/api", to: "api/prod", from: "shop" },
+    { prefix: "/api/files", to: "api/prod", from: "shop", strip: true },
+  ]
+
+  it("reach the other application by whole segments, and count as its requests", async () => {
+    const { router, get } = await sharedRouter()
+    await setRoute(router, "shop", await echo("shop"), { hosts: ["shop.test"], paths })
+    await setRoute(router, "api", await echo("api"), { sharedWith: ["shop"] })
+    const cases = {
+      "/": "shop /",
+      "/apiary": "shop /apiary",
+      "/api": "api /api",
+      "/api?next=/../x": "api /api?next=/../x",
+      "/api/a..b": "api /api/a..b",
+      "/api/files/a?b": "api /a?b /api/files",
+      "/api/files?b": "api /?b /api/files",
+      "/api/../admin": "shop /api/../admin",
+      "/api/%2E%2e/admin": "shop /api/%2E%2e/admin",
+      "/api/..;/admin": "shop /api/..;/admin",
+    }
+    for (const [path, body] of Object.entries(cases)) expect((await get("shop.test", path)).body).toBe(body)
+    expect((await get("shop.test", "/api/files", { "x-forwarded-prefix": "/x" })).body).toBe(
+      "api / /api/files",
+    )
+    expect((await router.counted("api-1", "api-1-0", "api/prod")).requests).toBe(6)
+    expect((await fetchFrom(await router.address("shop/prod"), { path: "/api" })).body).toBe("api /api")
+    expect((await router.state()).apps.shop.unserved).toBeUndefined()
+  })
+
+  it("stay with their owner, and are reported, until the other application runs and is shared", async () => {
+    const { router, get } = await sharedRouter()
+    const reasons = async () => (await router.state()).apps.shop.unserved.map(({ because }) => because)
+    await setRoute(router, "shop", await echo("shop"), { hosts: ["shop.test"], paths })
+    expect([(await get("shop.test", "/api/files")).body, await reasons()]).toEqual([
+      "shop /api/files",
+      ["no-route", "no-route"],
+    ])
+    await setRoute(router, "api", await echo("api"), { sharedWith: ["blog"] })
+    expect([(await get("shop.test", "/api")).body, await reasons()]).toEqual([
+      "shop /api",
+      ["not-shared", "not-shared"],
+    ])
+  })
+
+  it("keep the password of either application", async () => {
+    const { router, get } = await sharedRouter()
+    const [shop, api] = [await echo("shop"), await echo("api")]
+    await setRoute(router, "shop", shop, { hosts: ["shop.test"], paths })
+    await setRoute(router, "api", api, { sharedWith: ["shop"], passwordHash: passwordHash("api/prod", "a") })
+    expect([(await get("shop.test")).status, (await get("shop.test", "/api")).status]).toEqual([200, 401])
+    await setRoute(router, "shop", shop, {
+      hosts: ["shop.test"],
+      paths,
+      passwordHash: passwordHash("shop/prod", "s"),
+    })
+    await setRoute(router, "api", api, { sharedWith: ["shop"] })
+    expect((await get("shop.test", "/api")).status).toBe(401)
+    expect((await get("shop.test", "/api", { authorization: `Basic ${btoa(":s")}` })).body).toBe("api /api")
+  })
+})
+
+describe("redirects", () => {
+  const options = {
+    hosts: ["shop.test", "a.old.test", "www.shop.test", "*.old.test"],
+    redirects: ["www.shop.test", "*.old.test"],
+  }
+
+  it("lead to the first host with the request's scheme, port, path and query", async () => {
+    const { router, get } = await sharedRouter()
+    await setRoute(router, "shop", await named("shop"), options)
+    const { status, headers } = await get("WWW.shop.test:8080", "/a?b=1")
+    expect([status, headers.location]).toEqual([308, "http://shop.test:8080/a?b=1"])
+    expect((await get("b.old.test", "/", { "x-forwarded-proto": "https" })).headers.location).toBe(
+      "https://shop.test/",
+    )
+    expect([(await get("shop.test")).body, (await get("a.old.test")).body]).toEqual(["shop", "shop"])
+  })
+
+  it("are reported when the application redirects back", async () => {
+    const { router, get } = await sharedRouter()
+    const shop = await instance(({ url }, response) =>
+      response.writeHead(301, { location: `https://www.shop.test${url === "/own" ? "/other" : url}` }).end(),
+    )
+    await setRoute(router, "shop", shop, options)
+    await get("shop.test", "/own")
+    await get("shop.test", "/a")
+    expect((await router.stats()).routes["shop/prod"].interventions).toMatchObject([
+      { cause: "redirect-conflict", count: 1 },
+    ])
+  })
+})
+
+describe("a password", () => {
+  const basic = (password) => ({ authorization: `Basic ${Buffer.from(`me:${password}`).toString("base64")}` })
+
+  it("is asked for, never reaches the application, and leaves it the Authorization header", async () => {
+    const { router, get } = await sharedRouter()
+    const shop = await echo("shop")
+    const protect = (hash) => setRoute(router, "shop", shop, { hosts: ["shop.test"], passwordHash: hash })
+    await protect(passwordHash("shop/prod", "grün:7"))
+    expect(await get("shop.test")).toMatchObject({
+      status: 401,
+      headers: { "www-authenticate": expect.stringMatching(/^Basic /) },
+    })
+    expect((await get("shop.test", "/", basic("grün"))).status).toBe(401)
+    expect((await fetchFrom(await router.address("shop/prod"))).status).toBe(401)
+    expect((await get("shop.test", "/.immunity/health")).status).toBe(200)
+    expect(shop.seen).toEqual([])
+
+    const { body, headers } = await get("shop.test", "/", basic("grün:7"))
+    expect([body, headers["cache-control"]]).toEqual(["shop /", "private, max-age=60"])
+    const cookie = headers["set-cookie"][0].split(";", 1)[0]
+    expect((await get("shop.test", "/", { cookie, authorization: "Bearer t" })).body).toBe("shop / Bearer t")
+
+    await protect(passwordHash("shop/prod", "rotated"))
+    expect((await get("shop.test", "/", { cookie })).status).toBe(401)
+    await protect(unattainableHash)
+    expect((await get("shop.test", "/", basic(""))).status).toBe(401)
+  })
+})
+
+describe("the former addresses of a route", () => {
+  it("give way to another application, whichever comes first", async () => {
+    const { router, get } = await sharedRouter()
+    const [shop, blog, formerListen] = [await named("shop"), await named("blog"), await nobody()]
+    const rolledBack = () =>
+      setRoute(router, "shop", shop, {
+        hosts: ["new.test", "old.test"],
+        formerHosts: ["old.test"],
+        formerListen,
+      })
+    const served = async () => [(await get("old.test")).body, (await fetchFrom(formerListen)).body]
+    await rolledBack()
+    expect(await served()).toEqual(["shop", "shop"])
+    expect((await setRoute(router, "blog", blog, { hosts: ["old.test"], listen: formerListen })).status).toBe(
+      200,
+    )
+    expect((await rolledBack()).status).toBe(200)
+    expect(await served()).toEqual(["blog", "blog"])
+    expect((await setRoute(router, "blog", blog, { hosts: ["new.test"] })).status).toBe(409)
+  })
+
+  it("do not fail a rollback if another program has the port", async () => {
+    const { router } = await sharedRouter()
+    const formerListen = (await named("other program")).address
+    expect((await setRoute(router, "shop", await named("shop"), { formerListen })).status).toBe(200)
+    expect((await router.state()).degraded).toBeUndefined()
+  })
+})

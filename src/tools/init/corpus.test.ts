@@ -65,7 +65,11 @@ it.for(shapes.filter((shape) => shape.startsWith("compose-")))(
 )
 
 it.for([
-  ["compose-frontend-and-api", { service: "frontend" }, /output: "web"/],
+  [
+    "compose-frontend-and-api",
+    { service: "frontend" },
+    /output: "web".*paths: { \/api: { app: shop-api, strip: true } }/s,
+  ],
   ["compose-of-servers-only", { database: "postgresql" }, /db: postgresql/],
   ["compose-web-worker-migration", { from: "source" }, /^start: "npm start" +# from package.json$/m],
   [

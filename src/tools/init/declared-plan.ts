@@ -3,8 +3,9 @@ import { applicationsOf, composeCandidates, repositoryNames } from "./compose/ca
 import { type Resolver, readCompose } from "./compose/read.ts"
 import { translate } from "./compose/translate.ts"
 import { guessFor, withProcfile } from "./detect.ts"
-import { dockerfilesOf, isDevelopmentImage, readDockerfile } from "./dockerfiles.ts"
+import { dockerfilesOf, isDevelopmentImage, isFrontend, readDockerfile } from "./dockerfiles.ts"
 import { reservedByGit } from "./folders.ts"
+import { withDevelopmentProxy } from "./forwarded-paths.ts"
 import { imagePlan, withImageFolders } from "./image-project.ts"
 import { isImage, isStatic, type Plan, union } from "./plan.ts"
 import { below, type Project } from "./project.ts"
@@ -73,7 +74,11 @@ export async function planOf(project: Project, circumstances: Circumstances): Pr
   const image = dockerfile && withImageFolders(project, dockerfile, imagePlan(project, dockerfile))
   const plan = image ? withProcfile(below(project, dockerfile.context), image) : guess
   if (!plan) return undefined
-  const noted = { ...plan, notes: [...plan.notes, ...notes] }
+  const isOnlyFiles = dockerfile ? isFrontend(dockerfile) : isStatic(plan)
+  const routed = isOnlyFiles
+    ? withDevelopmentProxy(plan, below(project, dockerfile?.context ?? plan.folder ?? "."))
+    : plan
+  const noted = { ...routed, notes: [...routed.notes, ...notes] }
   return withChosenFolders(withConfiguration(project, noted, await databaseFor(project, plan, ask)), ask)
 }
 

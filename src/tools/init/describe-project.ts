@@ -8,6 +8,7 @@ import { installedCompose } from "./compose/read.ts"
 import { copiedData } from "./copied-data.ts"
 import { fromSource, planOf } from "./declared-plan.ts"
 import { withoutGuess } from "./detect.ts"
+import { pathNotes, siblingApplication } from "./forwarded-paths.ts"
 import { freePair } from "./free-addresses.ts"
 import { packageProblem } from "./package-json.ts"
 import { pipelineFile } from "./pipeline-file.ts"
@@ -58,6 +59,7 @@ export async function describeProject(
     engineFor,
     keepFor: "1h",
     ports: await freePair(app),
+    sibling: siblingApplication(own.read),
   } as const
   const hasBrowser = "executable" in findBrowser()
   const fileOf = (plan: Plan): string => {
@@ -96,7 +98,17 @@ export async function describeProject(
   const trial = { app, folder: resolve(root ?? "."), project, policyOf, engine, isIsolated, exploration }
   const choice = declared && options.trial ? await chooseByTrial(plan, trial) : { plan, verdict: [] }
   const [file, { choices }] = [fileOf(choice.plan), questions]
-  return { ...choice, app, own, project, file, choices, port: settings.ports[1] }
+  const notes = [...choice.plan.notes, ...pathNotes(choice.plan, app, settings.sibling)]
+  return {
+    ...choice,
+    plan: { ...choice.plan, notes },
+    app,
+    own,
+    project,
+    file,
+    choices,
+    port: settings.ports[1],
+  }
 }
 
 function withFlags(plan: Plan, { build, services }: InitOptions): Plan {

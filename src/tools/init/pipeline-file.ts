@@ -1,6 +1,7 @@
 import { parse } from "yaml"
 import type { ServiceName } from "../../services/engines.ts"
-import { imageOf, isImage, isStatic, type Plan, type ProcessType } from "./plan.ts"
+import { applicationBehind } from "./forwarded-paths.ts"
+import { imageOf, isImage, isStatic, type Plan, type ProcessType, union } from "./plan.ts"
 import { isHealthRoute } from "./routes.ts"
 import { buildText, commandText, startText } from "./shell-text.ts"
 import { sourceOfValue } from "./sources.ts"
@@ -17,6 +18,8 @@ export type Settings = {
   readonly keepFor?: string | undefined
   /** The engine of a declared service, with its version. */
   readonly engineFor?: ((family: ServiceName) => string) | undefined
+  /** The only other application of the repository. */
+  readonly sibling?: string | undefined
   /** The listen ports of the sandbox and of production. */
   readonly ports: readonly [number, number]
 }
@@ -182,12 +185,20 @@ function regionLines({
   singleton,
   readsForwardedFor,
   services = [],
+  paths = [],
+  app,
+  sibling,
 }: Described): Lines {
   if (worker) return [`- { name: production${worker.isSingleton ? ", strategy: recreate" : ""} }`]
   const sharesDatabase = services.some(({ isFixed }) => isFixed)
   const placement = singleton ? ", strategy: recreate" : isStatic({ start }) ? "" : ", sticky: sessions"
-  const keys = `${readsForwardedFor ? ", trustedProxies: []" : ""}${placement}`
+  const forwarded = paths.map((path) => {
+    const other = name(applicationBehind(path, app, sibling))
+    return `${path.prefix}: ${path.strip ? `{ app: ${other}, strip: true }` : other}`
+  })
+  const keys = `${readsForwardedFor ? ", trustedProxies: []" : ""}${placement}${paths.length > 0 ? `, paths: { ${forwarded.join(", ")} }` : ""}`
   return [
+    paths.length > 0 && `# paths: from ${commented(union(paths.map(({ file }) => file)).join(" and "))}.`,
     readsForwardedFor &&
       "# Clients cannot choose their address. Behind a load balancer or CDN, list it in trustedProxies.",
     singleton && `# One instance at a time, because ${commented(singleton.because)}.`,

@@ -71,6 +71,7 @@ export type Plan = {
   readonly readsForwardedFor?: boolean | undefined
   /** Whether it uses a front-end framework, so that the browser check applies. */
   readonly isFrontend?: boolean | undefined
+  readonly paths?: readonly ForwardedPath[] | undefined
   /** The stand-ins with which it can be explored. */
   readonly explore?: Pick<ExplorePolicy, "services" | "env"> | undefined
   /** Set if it translates a Compose file: each part of that file that is not used, with the reason. */
@@ -87,6 +88,14 @@ export type Image = {
   readonly context: string
   readonly target?: string | undefined
   readonly command?: string | undefined
+}
+
+/** A path that `file` forwards to another server: to a `service` of a Compose file, or else to the project's API. */
+export type ForwardedPath = {
+  readonly prefix: string
+  readonly strip: boolean
+  readonly service: string | undefined
+  readonly file: string
 }
 
 /** The values of `variables` are shell code. */

@@ -1,8 +1,10 @@
 // Translates a Compose file into a plan. Every service, volume and key is either used or listed in `leftOut`.
 
+import { isFrontend } from "../dockerfiles.ts"
+import { withComposeProxy, withDevelopmentProxy } from "../forwarded-paths.ts"
 import { imagePlan, withImageFolders } from "../image-project.ts"
 import type { Plan } from "../plan.ts"
-import type { Project } from "../project.ts"
+import { below, type Project } from "../project.ts"
 import type { Ask } from "../questions.ts"
 import { catalogOf } from "../variables/catalog.ts"
 import { scopeOf, withConfiguration } from "../variables/configuration.ts"
@@ -53,7 +55,12 @@ export async function translate(
     ...leftOutAtTop(compose),
   ])
   const preset = Object.keys({ ...dockerfile.env, ...web.environment })
-  return withConfiguration(project, { ...withImageFolders(project, dockerfile, plan), preset })
+  const separate = applications.flatMap(({ service }) => (others.includes(service) ? service : []))
+  const proxied = withComposeProxy(plan, project, compose, web, separate)
+  const routed = isFrontend(dockerfile)
+    ? withDevelopmentProxy(proxied, below(project, dockerfile.context))
+    : proxied
+  return withConfiguration(project, { ...withImageFolders(project, dockerfile, routed), preset })
 }
 
 async function chooseRelease(applications: readonly Application[], ask: Ask): Promise<Release | undefined> {

@@ -1,0 +1,51 @@
+import { expect, it } from "vitest"
+import { projectOf } from "./detect.fixture.ts"
+import { developmentRules, reverseProxyRules } from "./proxy-settings.ts"
+
+const vite = (proxy) => ["vite.config.ts", `export default { server: { port: 3000, ${proxy} } }`]
+
+it.each([
+  [...vite(`proxy: { "/api": "http://localhost:4000", '/ws/': target }`), ["/api localhost", "/ws"]],
+  [
+    ...vite(
+      `proxy: { '^/api/.*': { target: 'http://api:1', headers: { a: '' }, rewrite: (p) => p.replace(/^\\/api/, '') } }`,
+    ),
+    ["/api api strip"],
+  ],
+  [...vite(`proxy: { '/api': { target: 'http://a', pathRewrite: { '^/api': '/v1' } } }`), ["? a"]],
+  [...vite(`proxy: { '^/(api|auth)': 'http://a' }`), ["? a"]],
+  [...vite(`proxy: {\n // '/old': 'http://a',\n '/new': 'http://b' }`), ["/new b"]],
+  [...vite("proxy: makeProxy()"), ["?"]],
+  [...vite("proxy: { [prefix]: url }"), ["?"]],
+  [...vite("proxy: {}"), []],
+  [...vite("open: true"), []],
+  [
+    "proxy.conf.json",
+    '{ "/api/*": { "target": "http://localhost:1", "pathRewrite": { "^/api": "" } } }',
+    ["/api localhost strip"],
+  ],
+  ["package.json", '{ "proxy": "http://localhost:5000" }', ["?"]],
+  [
+    "nginx/site.conf",
+    "upstream b { server api:80; }\nlocation /api/ { proxy_pass http://b/; }\nlocation / { proxy_pass http://web:3000; }",
+    ["/api api strip", "/ web"],
+  ],
+  [
+    "site.conf",
+    "location ^~ /api { proxy_pass http://api:80/api; }\nlocation ~ \\.php$ { proxy_pass http://php; }\nlocation /s { alias /s; }",
+    ["/api api", "? php"],
+  ],
+  [
+    "Caddyfile",
+    ":80 {\n handle_path /api/* {\n reverse_proxy api:80\n }\n reverse_proxy /ws* chat:80\n reverse_proxy web:80\n}",
+    ["/api api strip", "/ws chat", "/ web"],
+  ],
+])("reads %s: %s", (file, text, expected) => {
+  const project = projectOf({ [file]: text })
+  const rules = [...developmentRules(project), ...reverseProxyRules(project)]
+  expect(
+    rules.map(({ prefix = "?", host, strip }) =>
+      [prefix || "/", host, strip && "strip"].filter(Boolean).join(" "),
+    ),
+  ).toEqual(expected)
+})

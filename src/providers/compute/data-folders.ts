@@ -11,6 +11,7 @@ import { type Repair, repairTree } from "./data-ownership.ts"
 import { hiddenOutput, recordSeed, shipsFiles } from "./hidden-output.ts"
 import { placeIn, replaceWithLink } from "./instance-folders.ts"
 import { idsInUse } from "./machine-inspection.ts"
+import { refuseOverlap } from "./overlapping-data.ts"
 
 /** How long a start waits for the routine ownership check of a large folder, which then continues behind it. */
 const longestRepairMs = 1_000
@@ -90,6 +91,11 @@ export class DataFolders {
         const isNested = isWithin(folder, folders.slice(0, at))
         if (!isNested) {
           const place = placeIn(into, folder, "run.data")
+          await refuseOverlap(
+            kept,
+            [basename(kept)],
+            folders.map((one) => join(home, dataFolderName(one))),
+          )
           await keep(kept, { group }, async (fresh) => {
             if (await isThere(place)) await cp(place, fresh, { recursive: true })
             await recordSeed(kept, place)
@@ -127,7 +133,12 @@ export class DataFolders {
       await mkdir(places.length > 0 ? home : this.#root, { recursive: true, mode: 0o711 })
       const writers = writersOf(image)
       // Checked first, because processes that still use a folder need to traverse `home`.
-      for (const { kept } of places) {
+      for (const { folder, kept } of places) {
+        await refuseOverlap(
+          kept,
+          namesOf(folder, image),
+          places.map((place) => place.kept),
+        )
         const found = await lstat(kept).catch(() => undefined)
         if (found) refuseOthers(kept, found, writers)
       }
@@ -268,17 +279,19 @@ const writersOf = ({ ordinary }: ImageFiles): Writers => ({
 })
 
 /** A folder keeps its content when `run.data: data` becomes `VOLUME /app/data`, and the other way round. */
-async function placeOf(
-  folder: string,
-  home: string,
-  { workingFolder, ordinary }: ImageFiles,
-): Promise<Place> {
+async function placeOf(folder: string, home: string, image: ImageFiles): Promise<Place> {
+  const at = posix.resolve("/", image.workingFolder, folder)
+  for (const kept of namesOf(folder, image).map((name) => join(home, name)))
+    if (await isThere(kept)) return { folder, kept, at }
+  return { folder, kept: join(home, dataFolderName(folder)), at }
+}
+
+/** The names of a path's data folder, for each way to write that path. */
+function namesOf(folder: string, { workingFolder, ordinary }: ImageFiles): readonly string[] {
   const at = posix.resolve("/", workingFolder, folder)
   const relative = posix.relative(workingFolder, at)
   const spellings = ordinary ? [folder, at, ...(/^(\.\.|$)/.test(relative) ? [] : [relative])] : [folder]
-  for (const kept of spellings.map((spelling) => join(home, dataFolderName(spelling))))
-    if (await isThere(kept)) return { folder, kept, at }
-  return { folder, kept: join(home, dataFolderName(folder)), at }
+  return spellings.map(dataFolderName)
 }
 
 export const dataFolderName = (folder: string): string =>

@@ -6,7 +6,7 @@ import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.
 const papi = await clusterForTests(1, ([production]) =>
   smallPapi(`regions:
   - { name: production, listen: ${production}, bake: 0s }
-previews: { for: 8h, most: 1 }
+previews: { for: 8h, most: 1, password: PREVIEW_PASSWORD }
 `),
 )
 const immunity = commandLineOf(papi)
@@ -28,10 +28,17 @@ it(
 
     const preview = (...args: readonly string[]) => immunity("preview", "papi", ...args)
     expect((await preview("no-such-branch")).stderr).toContain("cannot preview no-such-branch")
+    expect((await preview("feature/Checkout")).stderr).toContain("--secret PREVIEW_PASSWORD")
+    const changes = [{ key: "PREVIEW_PASSWORD", value: "sesame", secret: true }]
+    await papi.call("POST", "/v1/apps/papi/configuration", { changes, reason: "protect previews" })
     const shown = await preview("feature/Checkout")
     expect(shown.stderr).toBe("")
     const [, address = ""] = /^papi-feature-checkout serves .* UTC\n(http:\S+)\n$/.exec(shown.stdout) ?? []
-    expect((await fetch(`${address}/healthz`)).status).toBe(200)
+    expect((await fetch(`${address}/healthz`)).status).toBe(401)
+    const headers = { authorization: `Basic ${btoa(":sesame")}` }
+    expect((await fetch(`${address}/healthz`, { headers })).status).toBe(200)
+    const routing = JSON.stringify(await papi.call("GET", "/v1/apps/papi-feature-checkout/routes"))
+    expect([routing.includes('"hasPassword":true'), routing.includes("passwordHash")]).toEqual([true, false])
     const page = await fetch(`${papi.url}/a/papi-feature-checkout`).then((response) => response.text())
     expect(page).toMatch(/A preview of the branch feature\/Checkout of <a href="\/a\/papi">/)
     const { word } = await papi.call<{ readonly word: string }>("GET", "/v1/apps/papi-feature-checkout")

@@ -155,6 +155,23 @@ describe("a rollback", () => {
 })
 
 describe("a path of another application", () => {
+  it("is served to the browser check of both releases, and only during the tests", () => {
+    const policy = policyWith({ listen: 8102, paths: { "/api": "api" } }, { browser: { pages: ["/"] } })
+    const world = served(policy)
+    const withPaths = () =>
+      world.routes().flatMap(({ route, paths, pools }) => (paths ? `${route} ${pools[0]?.pool}` : []))
+    const seen = new Set()
+    world.push("b2", policy)
+    for (let turn = 0; turn < 10; turn++) {
+      world.turn()
+      for (const route of withPaths()) seen.add(route)
+    }
+    expect([...seen]).toEqual(
+      expect.arrayContaining(["papi/prod/preview r2", "papi/prod/preview/baseline r1"]),
+    )
+    expect(withPaths()).toHaveLength(1)
+  })
+
   it("names the command that shares it, and only that command changes the consent", () => {
     const world = served(policyWith({ listen: 8102, paths: { "/api": { app: "api", strip: true } } }))
     const [path] = routeOf(world).paths

@@ -1,4 +1,4 @@
-import { namesOf } from "./model/addresses.ts"
+import { namesOf, type PathPolicy } from "./model/addresses.ts"
 import { type RoutePassword, valuesIn } from "./model/configuration.ts"
 import type { Application, Region } from "./state/application.ts"
 import type { RouteSpec } from "./state/effects.ts"
@@ -25,7 +25,6 @@ export function routeAddresses(app: Application, region: Region): RouteAddresses
   const addresses = addressesOf(app, region)
   const { router, listen, hosts, redirects, formerHosts, formerListen, paths, trustedProxies, routers } =
     addresses
-  const from = app.source.preview?.of ?? app.app
   const password = app.source.preview?.password ?? passwordOf(app, region, addresses.password)
   return {
     router,
@@ -34,18 +33,27 @@ export function routeAddresses(app: Application, region: Region): RouteAddresses
     ...(redirects?.length ? { redirects } : {}),
     ...(formerHosts && { formerHosts }),
     ...(formerListen && { formerListen }),
-    ...(paths && {
-      paths: paths.map(({ prefix, strip, ...to }) => ({
-        prefix,
-        to: routeName(to.app, to.region),
-        from,
-        ...(strip && { strip }),
-      })),
-    }),
+    ...routePaths(app, paths),
     ...(app.sharedWith && { sharedWith: app.sharedWith }),
     ...(password && { password }),
     ...(trustedProxies && { trustedProxies }),
     ...(routers && { routers }),
+  }
+}
+
+export function routePaths(
+  app: Application,
+  paths: readonly PathPolicy[] | undefined,
+): Pick<RouteSpec, "paths"> {
+  if (!paths) return {}
+  const from = app.source.preview?.of ?? app.app
+  return {
+    paths: paths.map(({ prefix, strip, ...to }) => ({
+      prefix,
+      to: routeName(to.app, to.region),
+      from,
+      ...(strip && { strip }),
+    })),
   }
 }
 

@@ -44,7 +44,7 @@ import { queuedChecks } from "./rollout/queued-checks.ts"
 import { cookieKeyOf, reachablePools } from "./rollout/reachable-pools.ts"
 import { isRehearsed } from "./rollout/rehearsal.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
-import { routeAddresses } from "./route-addresses.ts"
+import { routeAddresses, routePaths } from "./route-addresses.ts"
 import type { Application, Instance, Region, Release } from "./state/application.ts"
 import type {
   Effect,
@@ -55,7 +55,7 @@ import type {
   TestAction,
   Wanted,
 } from "./state/effects.ts"
-import { poolName, previewName, routeName } from "./state/input.ts"
+import { baselineRouteOf, poolName, previewName, routeName } from "./state/input.ts"
 import { activeIn, groupsIn, placesOf, webInstances } from "./state/places.ts"
 import { typeOf, web } from "./state/process-types.ts"
 import { servingRollout } from "./state/region-addresses.ts"
@@ -165,7 +165,7 @@ function routes(app: Application): readonly RouteSpec[] {
   const usual = app.regions.flatMap((region) => {
     const route = regionRoute(app, region)
     const preview = previewRoute(app, region)
-    return [...(route ? [route] : []), ...(preview ? [preview] : [])]
+    return [route, preview, preview && baselineRoute(app, region, preview)].filter((one) => one !== undefined)
   })
   return drill ? [...usual, drill] : usual
 }
@@ -462,6 +462,7 @@ function previewRoute(app: Application, region: Region): RouteSpec | undefined {
     salt: "",
     sticky: { by: "none" },
     ...sessionsOf(rollout),
+    ...routePaths(app, regionPolicy(rollout).paths),
     ...(rollout.policy.timeouts ? { timeouts: rollout.policy.timeouts } : {}),
     pools:
       instances.length > 0
@@ -477,6 +478,20 @@ function previewRoute(app: Application, region: Region): RouteSpec | undefined {
         : [],
     stable: undefined,
     mirror: undefined,
+  }
+}
+
+/** Pages that call another application are compared with those of the previous release behind the same paths. */
+function baselineRoute(app: Application, region: Region, preview: RouteSpec): RouteSpec | undefined {
+  const phase = activeIn(app, region)?.phase
+  if (!preview.paths || region.stable === undefined || !phase || underway(phase)?.name !== "verifying")
+    return undefined
+  const { instances, ...pool } = poolSpec(app, region, region.stable, 0)
+  if (instances.length === 0) return undefined
+  return {
+    ...preview,
+    route: baselineRouteOf(preview.route),
+    pools: [{ ...pool, weight: 100, instances: instances.slice(0, 1) }],
   }
 }
 

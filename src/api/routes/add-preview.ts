@@ -45,7 +45,7 @@ export async function addPreview(
       `${of} has ${others.length} previews, which is the limit (\`previews.most\` in immunity.yaml); remove one first: immunity app remove ${others[0]?.app} --reason WHY`,
     )
   const until = parts.clock.now() + (minutes === undefined ? lasts : minutes * minute)
-  const source = { ...shown.source, branch, preview: { of, until, ...passwordOf(shown) } }
+  const source = { ...shown.source, branch, preview: { of, until } }
   if (!known) {
     const check = await engine.checkRepository(app, source)
     if (check.kind !== "well")
@@ -54,7 +54,8 @@ export async function addPreview(
         `cannot preview ${branch}: ${check.kind === "not-yet" ? check.because : `its immunity.yaml names ${check.name}`}`,
       )
   }
-  const done = await submit(parts, request, app, { type: "add-app", source })
+  const preview = { ...source.preview, ...(minutes !== 0 && passwordOf(shown)) }
+  const done = await submit(parts, request, app, { type: "add-app", source: { ...source, preview } })
   const [first] = shown.regions
   const values = Object.entries(first ? valuesIn(shown.configuration, first.name) : {})
   // A preview gets services of its own, also where the region has an external one.

@@ -333,6 +333,9 @@ export const poolNumber = (name: string): RolloutNumber => Number(name.slice(1))
 export const routeName = (app: string, region: RegionName): string => `${app}/${region}`
 export const previewName = (app: string, region: RegionName): string => `${app}/${region}/preview`
 
+/** The private route to the previous release, beside a private route to a new one. */
+export const baselineRouteOf = (route: string): string => `${route}/baseline`
+
 /** The requests to both sides, over the time for which they were counted. `baseline` is absent without one. */
 export type StageTraffic = {
   readonly canary: number

@@ -3,6 +3,7 @@ import type { CommitId, Digest } from "../../core/model/ids.ts"
 import { unreachable } from "../../core/model/unreachable.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Effect, GroupSpec, InstanceSpec, JobSpec } from "../../core/state/effects.ts"
+import { baselineRouteOf } from "../../core/state/input.ts"
 import type { Agent, AgentResult } from "../../ports/agent.ts"
 import type { ClusterView } from "../cluster/cluster-view.ts"
 import { applyGroup, removeGroup } from "../cluster/group-commands.ts"
@@ -162,6 +163,14 @@ async function runJob(execution: Execution, job: JobSpec): Sent {
   if (!listener || !serves) return undefined
   if ("command" in job) await execution.transfer(job.digest, agent)
   const url = `http://${listener}`
+  const baseline = seen.router?.listeners[baselineRouteOf(job.route)]
+  if ("browser" in job && baseline)
+    return startJob(
+      execution,
+      agent,
+      { ...job, browser: { ...job.browser, baseline: `http://${baseline}` } },
+      url,
+    )
   const result = await startJob(execution, agent, job, url)
   const needsSource = result?.kind === "refused" && result.code === "no-source"
   return needsSource ? startWithSource(execution, agent, job, commitOf(job.release), url) : result

@@ -56,7 +56,8 @@ export function dispatch(
   // Until the new name has its certificate, visitors of the old one are better served where they are.
   if (rules?.isRedirected(received.host) && entrypoint.lacksCertificate?.(rules.mainHost) !== true)
     return rules.redirect(received, origin.isSecure === true || claimedScheme(received) === "https")
-  const { table } = owner.table.passwordHash === undefined ? route : owner
+  // Only tests on this server reach a plain route, and they have no password.
+  const { table } = owner.table.passwordHash === undefined && !owner.table.plain ? route : owner
   if (table.passwordHash !== undefined) {
     const admitted = admit(table, head, origin)
     if (!admitted) return passwordRequired

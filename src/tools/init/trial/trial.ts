@@ -157,6 +157,8 @@ class Trial {
   async #withExploration(result: Works): Promise<Works> {
     const { isIsolated, exploration, policyOf, engine, folder, report } = this.#options
     if (!isIsolated || !result.site || exploration === "none") return result
+    // An exploration lacks the applications behind these paths, so each new call to them would look like a fault.
+    if (result.plan.paths) return result
     const plan = { ...result.plan, explore: standInsOf(result.plan, this.#valuesOf(result.plan, false)) }
     const policy = policyOf(plan)
     if (typeof policy === "string" || !policy.explore) return result

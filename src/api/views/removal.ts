@@ -1,8 +1,10 @@
 import { type Condition, ofKind } from "../../core/conditions/condition.ts"
+import { namesOf } from "../../core/model/addresses.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import { whyNotRemoved } from "../../core/operations/remove.ts"
 import type { Application } from "../../core/state/application.ts"
 import { placesOf } from "../../core/state/places.ts"
+import { addressesOf } from "../../core/state/region-addresses.ts"
 import type { AppView } from "../contract/views.ts"
 
 /** The consequences of removing an application, shown for confirmation. */
@@ -13,12 +15,14 @@ export function removalView(app: Application, conditions: readonly Condition[]):
 
 function consequencesOf(app: Application): string[] {
   const running = instancesOf(app)
-  const serving = app.regions.flatMap(({ name, policy, stable, active }) => {
+  const serving = app.regions.flatMap((region) => {
+    const { name, policy, stable, active } = region
     const shown = stable ?? active
     const release = shown === undefined ? undefined : app.rollouts[shown]?.release
     if (release === undefined) return []
     const whom = policy.production ? ", so requests to it will fail" : ""
-    const address = policy.hosts?.join(", ") ?? policy.listen
+    const addresses = addressesOf(app, region)
+    const address = namesOf(addresses).join(", ") || addresses.listen
     return [`${name}: its address ${address} closes${whom} (${shortCommit(release)} is live there)`]
   })
   const waiting = app.regions.flatMap(({ active, name }) =>
@@ -29,6 +33,7 @@ function consequencesOf(app: Application): string[] {
   )
   return [
     ...serving,
+    ...(app.sharedWith ?? []).map((other) => `any paths that ${other} forwards to it no longer reach it`),
     ...waiting,
     ...building,
     running === 0

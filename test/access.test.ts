@@ -287,7 +287,8 @@ describe("users with a role", () => {
           const headers = { authorization: `Bearer ${shown(role, place)}` }
           const { status } = await call(method, addressOf(path), headers, bodyOf(name, definition))
           const enough = rights.indexOf(role) >= rights.indexOf(needed as Role)
-          const here = place === "everywhere" || (place === "papi" && path.includes("{app}"))
+          const isOfApplication = path.includes("{app}") && name !== "rename-app"
+          const here = place === "everywhere" || (place === "papi" && isOfApplication)
           const refused = place === "past" ? 401 : enough && here ? undefined : 403
           const isAccepted = changed.length > 0 || ![401, 403].includes(status)
           expect([name, role, place, isAccepted ? undefined : status]).toEqual([name, role, place, refused])

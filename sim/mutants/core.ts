@@ -253,8 +253,8 @@ export const coreMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/operations/promotion.ts", {
     "the oldest commit wins": [
-      "const newest = waiting.findLast(canBeBuilt)",
-      "const newest = waiting.find(canBeBuilt)",
+      "const newest = checked.findLast(canBeBuilt)",
+      "const newest = checked.find(canBeBuilt)",
       { needs: ['"replicas":1'], scenario: "three commits come at once" },
     ],
     "a region may have two rollouts": [

@@ -2,6 +2,7 @@ import { isProblem, ofKind } from "../core/conditions/condition.ts"
 import { shortCommit } from "../core/model/ids.ts"
 import { isGone } from "../core/operations/remove.ts"
 import type { Application } from "../core/state/application.ts"
+import { nameOf } from "../core/state/names.ts"
 import { placesOf } from "../core/state/places.ts"
 import { crashLoopOf } from "../core/status/crash-loops.ts"
 import { mostUrgent, statusOf } from "../core/status/status.ts"
@@ -60,7 +61,7 @@ function instancesIn(state: Application): Listed["instances"] {
     [...Map.groupBy(all, ({ server }) => server)].map(([server, here]) => [
       server,
       [...Map.groupBy(here, ({ release }) => release)].map(([release, instances]) => ({
-        app: state.app,
+        app: nameOf(state),
         commit: shortCommit(release),
         subject: state.releases[release]?.subject,
         count: instances.length,

@@ -7,7 +7,7 @@ import type { Agent } from "../ports/agent.ts"
 import type { Clock } from "../ports/clock.ts"
 import type { Evidence } from "../ports/evidence.ts"
 import type { Fleet } from "../ports/fleet.ts"
-import type { GitHost } from "../ports/git-host.ts"
+import type { ChecksOf, GitHost } from "../ports/git-host.ts"
 import type { Inbox } from "../ports/inbox.ts"
 import type { Journal } from "../ports/journal.ts"
 import type { MetricsSource } from "../ports/metrics.ts"
@@ -47,6 +47,7 @@ export type ApiParts = {
   readonly publicUrl?: (() => string) | undefined
   /** The application's connected Git host, if any. */
   readonly gitHostOf?: ((app: string) => GitHost | undefined) | undefined
+  readonly checksOf: ChecksOf
   /** Checks a policy's text before it is stored; returns a sentence about the mistake. */
   readonly checkPins: (yaml: string) => string | undefined
   readonly pages: Pages

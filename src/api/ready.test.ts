@@ -1,11 +1,16 @@
 import { expect, it } from "vitest"
+import { AppNames } from "../engine/app-names.ts"
 import type { ApiParts } from "./parts.ts"
 import { createApi } from "./server.ts"
 
 it("a request during startup waits for the journal instead of getting a 404", async () => {
   const { promise: ready, resolve } = Promise.withResolvers<void>()
   let apps: readonly string[] = []
-  const engine = { apps: () => apps, state: () => undefined } as unknown as ApiParts["engine"]
+  const engine = {
+    names: new AppNames(() => true),
+    apps: () => apps,
+    state: () => undefined,
+  } as unknown as ApiParts["engine"]
   const clock = { mono: () => 0 }
   const api = await createApi({ engine, clock, ready, token: "t" } as unknown as ApiParts)
   let hasResponded = false

@@ -63,6 +63,11 @@ export async function createApi(parts: ApiParts): Promise<FastifyInstance> {
   api.addHook("onRequest", async () => {
     await parts.ready
   })
+  // Routes, roles and keys see only an application's identifier, whichever of its names the request uses.
+  api.addHook("onRequest", async ({ params, query }) => {
+    for (const given of [params, query] as ({ app?: unknown } | undefined)[])
+      if (typeof given?.app === "string") given.app = parts.engine.names.identify(given.app)
+  })
   api.addHook("onSend", async (_request, reply) => guarded(reply))
   api.setValidatorCompiler<TSchema>(({ schema, httpPart }) => (value) => {
     if (httpPart !== "body") return { value }

@@ -52,6 +52,7 @@ export function printApp(app: AppView): void {
   for (const { region, state, sentence } of app.services ?? [])
     line(`  ${state === "failed" ? "!" : "-"} ${region}: ${sentence}`)
   for (const { region, sentence } of app.schedules ?? []) line(`  - ${region}: ${sentence}`)
+  if (app.checks) line(`  required checks: ${app.checks.join(", ")}`)
   if (app.backup) line(`  backup: ${app.backup.sentence}`)
   if (app.cost) line(`  cost: ${app.cost}`)
   for (const { drill } of app.regions)

@@ -12,8 +12,9 @@ import { requestBisection } from "./operations/bisect.ts"
 import { configure, restoreConfiguration } from "./operations/configure.ts"
 import { deploy } from "./operations/deploy.ts"
 import { endMaintenance, startMaintenance } from "./operations/maintenance.ts"
+import { addApp, changeSource, renameApp } from "./operations/registration.ts"
 import { releaseImage } from "./operations/release-image.ts"
-import { notYetGone, refusedAsRemoved, removeApp, removeRegion } from "./operations/remove.ts"
+import { refusedAsRemoved, removeApp, removeRegion } from "./operations/remove.ts"
 import { rollbackApp, rollbackRollout } from "./operations/restore.ts"
 import { requestSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { approve, haltRollout, reject, resume, retry, withRollout } from "./operations/rollout-commands.ts"
@@ -23,7 +24,6 @@ import { applyService } from "./operations/services.ts"
 import { share } from "./operations/share.ts"
 import { refusedAsBehind } from "./operations/stale-journal.ts"
 import { closeOlderPools, currentCommits } from "./rollout/reachable-pools.ts"
-import { type Source, sameSource } from "./state/application.ts"
 import { isReplacingData } from "./state/data-jobs.ts"
 import type { Command } from "./state/input.ts"
 
@@ -37,6 +37,10 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
   switch (command.type) {
     case "add-app":
       return addApp(draft, command.source)
+    case "rename-app":
+      return renameApp(draft, command.name, command.reason)
+    case "change-source":
+      return changeSource(draft, command)
     case "protect":
       return protect(draft, command.protection)
     case "start-analysis":
@@ -52,7 +56,7 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
     case "release-image":
       return releaseImage(draft, command.commit, command.image, command.reason)
     case "deploy":
-      return deploy(draft, command.commit, command.reason, command.hotfix === true)
+      return deploy(draft, command)
     case "override":
       return override(draft, command.region, command.duration, command.reason)
     case "approve":
@@ -155,34 +159,6 @@ function refusalByState(draft: Draft, command: Command): Refusal | undefined {
   const requestsRollout = ["deploy", "release-image", "approve", "retry"].includes(command.type)
   const blocker = requestsRollout ? blockerOf(draft, "request") : undefined
   return refusedAsRemoved(state) ?? (blocker && refuse("no-room", blocker.because))
-}
-
-/** The source may be corrected until its first commit is read. */
-function addApp(draft: Draft, source: Source): Refusal | undefined {
-  const { removed, source: known } = draft.state
-  const leaving = notYetGone(draft.state)
-  if (leaving) return leaving
-  if (draft.state.external)
-    return refuse(
-      "wrong-phase",
-      `another system deploys ${draft.state.app}; remove it first, or choose another name`,
-    )
-  const same = sameSource(known, source)
-  if (same && known.preview && source.preview && !removed) {
-    draft.add({ type: "app-added", source }, "the preview's expiry time changed")
-    return undefined
-  }
-  if (known.url !== "" && (same || draft.state.commits.length > 0))
-    return refuse("wrong-phase", `${draft.state.app} was already added from ${known.url}`)
-  draft.add(
-    { type: "app-added", source },
-    removed
-      ? "added again"
-      : known.url === ""
-        ? "added"
-        : `replaces ${known.url}, from which no commit was read`,
-  )
-  return undefined
 }
 
 const longestOverride: Duration = 4 * 3_600_000

@@ -6,6 +6,7 @@ import type { Application } from "./state/application.ts"
 import type { Recorded } from "./state/events.ts"
 import type { Command, Fact, Input } from "./state/input.ts"
 import type { Limits } from "./state/limits.ts"
+import { underPresentName } from "./state/names.ts"
 
 /** The result of an input: events to store together, or a refusal that changes nothing. */
 export type Decided = { readonly events: readonly Recorded[] } | { readonly refused: Refusal }
@@ -15,7 +16,12 @@ export function decide(state: Application, input: Input, limits: Limits = {}): D
   if (state.ahead && isFact(input)) return { events: [] }
   const draft = new Draft(state, input.at, input.by, limits)
   const refused = isFact(input) ? handleFact(draft, input) : handleCommand(draft, input, input.by)
-  if (refused) return { refused }
+  // Messages name the application, so a renamed one is refused again under its present name.
+  if (refused)
+    return {
+      refused:
+        (state.names && !isFact(input) && refusalOf(underPresentName(state), input, limits)) || refused,
+    }
   if (!draft.state.ahead) settle(draft)
   return { events: draft.events }
 }
@@ -30,6 +36,8 @@ export const refusalOf = (
 const facts: ReadonlySet<string> = new Set<Fact["type"]>([
   "commit-seen",
   "branch-rewritten",
+  "source-read",
+  "checks-reported",
   "job-ended",
   "observed",
   "evaluated",

@@ -28,6 +28,7 @@ import { evolveRollout } from "./evolve/evolve-rollout.ts"
 import { runEnded } from "./evolve/evolve-runs.ts"
 import { evolveSchedules } from "./evolve/evolve-schedules.ts"
 import { evolveServices, retireServices } from "./evolve/evolve-services.ts"
+import { checksReported, commitChosen, renamed, sourceChanged, sourceRead } from "./evolve/evolve-source.ts"
 import { carriedOn } from "./evolve/evolve-stale-journal.ts"
 import { evolveSuspicion, withPreviousKept } from "./evolve/evolve-suspicion.ts"
 import { forgetOld } from "./evolve/forget.ts"
@@ -53,6 +54,14 @@ function happened(app: Application, recorded: Recorded): Application {
   switch (event.type) {
     case "app-added":
       return added(app, event.source)
+    case "app-renamed":
+      return renamed(app, event.name)
+    case "source-changed":
+      return sourceChanged(app, event.source)
+    case "source-read":
+      return sourceRead(app)
+    case "checks-reported":
+      return checksReported(app, event, at)
     case "app-protected":
     case "analysis-started":
     case "analysis-progressed":
@@ -117,7 +126,10 @@ function happened(app: Application, recorded: Recorded): Application {
         irreversible: event.irreversible,
         ...(event.dependencies ? { dependencies: true } : {}),
         ...(event.migrations ? { migrations: event.migrations } : {}),
-        state: { name: "waiting", policy: knownPolicy(app, event.policy) },
+        state: {
+          ...(event.skipped ? { name: "skipped", cause: event.skipped } : { name: "waiting" }),
+          policy: knownPolicy(app, event.policy),
+        },
       })
     case "commit-refused":
       return withCommit(app, {
@@ -125,16 +137,19 @@ function happened(app: Application, recorded: Recorded): Application {
         files: 0,
         irreversible: false,
         ...(event.changed ? { changed: event.changed } : {}),
-        state: { name: "refused", problems: event.problems },
+        state: {
+          name: "refused",
+          problems: event.problems,
+          ...(event.meantFor && { meantFor: event.meantFor }),
+          ...(event.lacksFile && { lacksFile: true }),
+        },
       })
     case "commit-superseded":
       return inState(app, event.commit, (state) =>
         "policy" in state ? { name: "superseded", policy: state.policy, by: event.supersededBy } : state,
       )
     case "commit-chosen":
-      return inState(app, event.commit, (state) =>
-        "policy" in state ? { name: "waiting", policy: state.policy, ...imageOf(event) } : state,
-      )
+      return commitChosen(app, event, at)
     case "commits-withdrawn":
       return onBranch(app, event.commits, false)
     case "commits-returned":

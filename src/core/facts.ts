@@ -10,22 +10,20 @@ import { trimAfterReturn } from "./instances/instances.ts"
 import { freeConnectionsFor } from "./instances/kept-pools.ts"
 import { observeGroups, restarted, scaledIn } from "./instances/observe-groups.ts"
 import { allWell, followServers, isLost } from "./instances/servers.ts"
-import { matchesAny } from "./model/glob.ts"
 import type { JobId } from "./model/ids.ts"
 import { repeatedJob } from "./model/test-jobs.ts"
 import { unreachable } from "./model/unreachable.ts"
 import { followCertificates } from "./operations/certificates.ts"
 import { followSchedules } from "./operations/follow-schedules.ts"
+import { branchRewritten, checksReported, commitSeen, sourceRead } from "./operations/follow-source.ts"
 import { awaitWriters, endSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
 import { observeServices } from "./operations/services.ts"
 import { detectStaleJournal } from "./operations/stale-journal.ts"
-import { touchesDependencies } from "./releases/major.ts"
-import { migrationsIn } from "./releases/migrations.ts"
 import { queuedChecks } from "./rollout/queued-checks.ts"
 import { abandonReleaseCommand, endReleaseCommand } from "./rollout/release-command.ts"
 import { changesAlerts } from "./state/alerts.ts"
-import { type Application, type Instance, type Region, type Source, sameSource } from "./state/application.ts"
+import type { Application, Instance, Region } from "./state/application.ts"
 import { restoreJobs } from "./state/data-jobs.ts"
 import type { Difference } from "./state/events.ts"
 import { type Fact, type InstanceFacts, poolNumber, routeName, type ServerFacts } from "./state/input.ts"
@@ -42,6 +40,10 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       return commitSeen(draft, fact)
     case "branch-rewritten":
       return branchRewritten(draft, fact)
+    case "source-read":
+      return sourceRead(draft, fact)
+    case "checks-reported":
+      return checksReported(draft, fact)
     case "analyzed":
       return analyzed(draft, fact)
     case "job-ended":
@@ -94,78 +96,6 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
     default:
       return unreachable(fact)
   }
-}
-
-function commitSeen(draft: Draft, fact: Extract<Fact, { type: "commit-seen" }>): undefined {
-  // The repository may have changed since this poll began.
-  if (draft.state.removed || isElsewhere(draft.state.source, fact.source)) return
-  if (draft.state.commits.some((known) => known.id === fact.commit)) return
-  const { commit, subject, author, email, committedAt } = fact
-  if ("problems" in fact.config) {
-    draft.conclude(
-      {
-        type: "commit-refused",
-        commit,
-        subject,
-        author,
-        email,
-        committedAt,
-        problems: fact.config.problems,
-        changed: fact.changed.slice(0, maxRemembered),
-      },
-      "its immunity.yaml is invalid; running instances are unaffected",
-    )
-    return
-  }
-  const { policy } = fact.config
-  const migrations = migrationsIn(policy, [...changedBefore(draft), ...fact.changed])
-  draft.conclude(
-    {
-      type: "commit-found",
-      commit,
-      subject,
-      author,
-      email,
-      committedAt,
-      files: fact.changed.length,
-      irreversible: fact.changed.some((path) => matchesAny(policy.rollback.irreversible, path)),
-      ...(touchesDependencies(fact.changed) ? { dependencies: true as const } : {}),
-      ...(migrations ? { migrations } : {}),
-      policy,
-    },
-    "new on the branch",
-  )
-}
-
-/** Withdraws commits that left the branch. Its head is built again if one of them had superseded it. */
-function branchRewritten(draft: Draft, fact: Extract<Fact, { type: "branch-rewritten" }>): undefined {
-  if (draft.state.removed || isElsewhere(draft.state.source, fact.source)) return
-  const marked = (ids: readonly string[], withdrawn: boolean) =>
-    draft.state.commits.filter((one) => ids.includes(one.id) && (one.withdrawn === true) === withdrawn)
-  const gone = marked(fact.gone, false).map(({ id }) => id)
-  const back = marked(fact.back, true).map(({ id }) => id)
-  const { branch } = draft.state.source
-  if (back.length > 0)
-    draft.conclude({ type: "commits-returned", commits: back }, `the commits are on ${branch} again`)
-  if (gone.length > 0)
-    draft.conclude(
-      { type: "commits-withdrawn", commits: gone, head: fact.head },
-      `removed from ${branch} by a force push`,
-    )
-  const head = draft.state.commits.find(({ id }) => id === fact.head)
-  if (gone.length > 0 && head?.state.name === "superseded" && gone.includes(head.state.by))
-    draft.conclude({ type: "commit-chosen", commit: head.id }, `it is the head of ${branch} again`)
-}
-
-const isElsewhere = (known: Source, read: Source | undefined): boolean =>
-  read !== undefined && !sameSource(read, known)
-
-const maxRemembered = 500
-
-/** Paths changed by refused commits just before this one, whose invalid policy could not classify them. */
-function changedBefore({ state }: Draft): readonly string[] {
-  const lastRead = state.commits.findLastIndex(({ state: { name } }) => name !== "refused")
-  return state.commits.slice(lastRead + 1).flatMap(({ changed }) => changed ?? [])
 }
 
 /** Jobs whose end still matters; agents keep reporting old ones as well. */

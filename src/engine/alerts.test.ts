@@ -129,7 +129,7 @@ it("announces a state once, across pauses and a restart, and then its end", () =
   restart()
   run(2)
   run(2, expired)
-  expect(sent()).toEqual(matching(/The repository cannot be read: authentication failed.* Restore access/))
+  expect(sent()).toEqual(matching(/The repository cannot be read: authentication failed.* If it has moved/))
   run(2)
   expect(sent()).toHaveLength(2)
 })

@@ -24,21 +24,23 @@ const check = (read: ReturnType<Dependencies["readPolicy"]> | Error) => {
   }
   const policies = { get: async () => undefined, set: async () => undefined }
   const _clock = { now: () => 0, mono: () => 0, sleep: async () => undefined }
-  return checkRepository({ source, readPolicy, policies }, "papi", from)
+  return checkRepository({ source, readPolicy, policies, namesOf: (app) => [app] }, "papi", from)
 }
 
 it("adding a repository reports its application name, configuration errors or read failure", async () => {
-  expect(await check({ policy: papiPolicy() })).toEqual({ kind: "well", policy: papiPolicy() })
+  expect(await check({ policy: papiPolicy() })).toEqual({ kind: "well", policy: papiPolicy(), missing: [] })
   expect(await check({ problems: ["says app: other"], meantFor: "other" })).toEqual({
     kind: "other-name",
     name: "other",
   })
   expect(await check({ problems: ["there is no immunity.yaml"] })).toEqual({
     kind: "not-yet",
+    cause: "invalid",
     because: "its newest commit was rejected: there is no immunity.yaml",
   })
   expect(await check(new Error("/srv/git/papi.git has no branch main"))).toEqual({
     kind: "not-yet",
+    cause: "unreadable",
     because: "the repository could not be read: /srv/git/papi.git has no branch main",
   })
 })

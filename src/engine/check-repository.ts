@@ -1,16 +1,24 @@
-import type { AppName } from "../core/model/ids.ts"
+import type { AppName, CommitId } from "../core/model/ids.ts"
 import type { Policy } from "../core/model/policy.ts"
 import type { Duration } from "../core/model/time.ts"
 import type { Source } from "../core/state/application.ts"
 import { errorText } from "../lib/error-text.ts"
+import { BranchMissing } from "../ports/source.ts"
 import type { Dependencies } from "./dependencies.ts"
-import { policyReader } from "./read-policy-of.ts"
+import { type PolicyParts, policyReader } from "./read-policy-of.ts"
 
-/** The result of checking a repository before its application is added. */
+/** The result of checking a repository before it becomes an application's source. */
 export type RepositoryCheck =
-  | { readonly kind: "well"; readonly policy: Policy }
-  /** The application can be added, but cannot deploy until this is fixed. */
-  | { readonly kind: "not-yet"; readonly because: string }
+  /** `missing`: those of the expected commits that its head does not contain. */
+  | { readonly kind: "well"; readonly policy: Policy; readonly missing: readonly CommitId[] }
+  /** The application cannot deploy until this is fixed. `not-fetched`: the branch exists, but may be large. */
+  | {
+      readonly kind: "not-yet"
+      readonly cause: "unreadable" | "not-fetched" | "no-file" | "invalid"
+      readonly because: string
+      /** As in `BranchMissing`. */
+      readonly successor?: string
+    }
   /** Its immunity.yaml names another application. */
   | { readonly kind: "other-name"; readonly name: AppName }
 
@@ -19,21 +27,32 @@ const checkTimeout: Duration = 10_000
 
 /** Reads the newest commit's immunity.yaml. Never throws. */
 export async function checkRepository(
-  parts: Pick<Dependencies, "policies" | "readPolicy" | "source">,
+  parts: PolicyParts & Pick<Dependencies, "source">,
   app: AppName,
   from: Source,
+  expected: readonly CommitId[] = [],
 ): Promise<RepositoryCheck> {
   const { source } = parts
   const signal = AbortSignal.timeout(checkTimeout)
+  let head: CommitId | undefined
   try {
-    const head = await source.head(from, signal)
+    head = await source.head(from, signal)
     const seen = (await source.commits(from, undefined, head, 1, signal)).at(-1)
     const read = (await policyReader(parts, app, from))(seen?.config)
-    if ("policy" in read) return { kind: "well", policy: read.policy }
-    return read.meantFor === undefined
-      ? { kind: "not-yet", because: `its newest commit was rejected: ${read.problems[0]}` }
-      : { kind: "other-name", name: read.meantFor }
+    if ("policy" in read) {
+      const missing = expected.length > 0 ? await source.missing(from, expected, head, signal) : []
+      return { kind: "well", policy: read.policy, missing }
+    }
+    if (read.meantFor !== undefined) return { kind: "other-name", name: read.meantFor }
+    return read.lacksFile
+      ? { kind: "not-yet", cause: "no-file", because: read.problems.join("; ") }
+      : { kind: "not-yet", cause: "invalid", because: `its newest commit was rejected: ${read.problems[0]}` }
   } catch (error) {
-    return { kind: "not-yet", because: `the repository could not be read: ${errorText(error)}` }
+    return {
+      kind: "not-yet",
+      cause: head === undefined ? "unreadable" : "not-fetched",
+      because: `the repository could not be read: ${errorText(error)}`,
+      ...(error instanceof BranchMissing && { successor: error.successor }),
+    }
   }
 }

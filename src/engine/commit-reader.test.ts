@@ -45,6 +45,8 @@ function startReading(): Reading {
     foundAt: () => undefined,
     held: () => 1,
     conditions: new ConditionSet(),
+    namesOf: (app) => [app],
+    sourceOf: () => undefined,
   })
   const term = new AbortController()
   onTestFinished(() => {

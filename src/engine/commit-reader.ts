@@ -1,11 +1,14 @@
 import { fractionOf } from "../core/model/chance.ts"
-import type { CommitId, ServerName } from "../core/model/ids.ts"
+import type { AppName, CommitId, ServerName } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { Source } from "../core/state/application.ts"
+import { BranchMissing } from "../ports/source.ts"
 import type { ConditionSet } from "./condition-set.ts"
 import { changesKey, type Dependencies } from "./dependencies.ts"
 import type { Ledger } from "./journal/ledger.ts"
 import { type Head, newCommits, pollPause } from "./poll.ts"
+import { awaitingChecks, checksPause, readChecks } from "./poll-checks.ts"
+import type { PolicyParts } from "./read-policy-of.ts"
 import type { Semaphore } from "./semaphore.ts"
 
 /** How long a new term waits for unreachable servers before polling for commits, in milliseconds. */
@@ -22,6 +25,9 @@ export type ReaderParts = {
   /** How many applications are held here. */
   readonly held: () => number
   readonly conditions: ConditionSet
+  readonly namesOf: PolicyParts["namesOf"]
+  /** The source of another application. */
+  readonly sourceOf: (app: AppName) => Source | undefined
 }
 
 /** Polls an application's repository while its lease is held. */
@@ -36,6 +42,8 @@ export class CommitReader {
   /** Aborted after the next poll that begins. */
   #nextPoll: AbortController | undefined
   #stopWatching: (() => void) | undefined
+  /** When required checks were last read; undefined while no commit waits for them. */
+  #checkedAt: Duration | undefined
 
   constructor(of: ReaderParts) {
     this.#of = of
@@ -68,9 +76,10 @@ export class CommitReader {
     await this.#of.parts.clock.sleep(limit, signal)
   }
 
-  /** The application has another repository now. */
+  /** The application has another source or name now. */
   startOver(): void {
     this.#head = undefined
+    this.#checkedAt = undefined
     this.#reading.abort(changesKey)
     this.#unwatch()
     this.hint()
@@ -91,7 +100,7 @@ export class CommitReader {
 
   /** Reads until the term ends. */
   async read(until: AbortSignal): Promise<void> {
-    const { parts, ledger, foundAt, held, conditions } = this.#of
+    const { parts, ledger, foundAt, held, conditions, namesOf } = this.#of
     const pause = () => pollPause(foundAt(), parts, held())
     // Servers that know later rollout numbers reveal a stale journal, so no number is assigned before.
     if (this.#silence) await parts.clock.sleep(silenceTimeout, this.#silence.signal)
@@ -105,15 +114,20 @@ export class CommitReader {
       const awaited = this.#nextPoll
       this.#nextPoll = undefined
       let again: Duration | undefined
+      let untilChecks = Number.POSITIVE_INFINITY
+      // The state is unpacked only once for the many applications that require no checks.
+      let requiresChecks = conditions.has({ kind: "checks-unreadable" })
       try {
         await this.#of.remoteCalls.through(async () => {
           if (until.aborted) return
           this.#reading = reading
           const app = ledger.peek()
-          const seen = await newCommits(parts, app, this.#known, reading.signal)
+          requiresChecks ||= app.source.checks !== undefined
+          if (await this.#followOrigin(app.source)) return
+          const seen = await newCommits({ ...parts, namesOf }, app, this.#known, reading.signal)
           if (!reading.signal.aborted) this.#watch(app.source)
           again = seen.again
-          for (const input of seen.inputs) await ledger.apply(input)
+          for (const input of seen.inputs) if (!reading.signal.aborted) await ledger.apply(input)
           // A stale journal takes nothing in: the same fact is reported again until it does.
           if (this.#head && again === undefined && seen.inputs.length === 0) this.#head.isRead = true
         })
@@ -122,13 +136,57 @@ export class CommitReader {
         if (until.aborted) return
         // A repository that was deleted and created again needs a new watch.
         this.#unwatch()
-        if (!reading.signal.aborted) conditions.setError({ kind: "source-unreadable" }, error)
+        const renamed = error instanceof BranchMissing && { successor: error.successor }
+        if (!reading.signal.aborted) conditions.setError({ kind: "source-unreadable", ...renamed }, error)
       } finally {
+        if (requiresChecks && !reading.signal.aborted)
+          untilChecks = await this.#readChecks(awaited !== undefined, reading.signal)
         awaited?.abort(changesKey)
       }
       if (reading.signal.aborted) continue
-      await this.#sleep(Math.min(pause(), again ?? Number.POSITIVE_INFINITY), until)
+      await this.#sleep(Math.min(pause(), again ?? Number.POSITIVE_INFINITY, untilChecks), until)
     }
+  }
+
+  /** Moves a preview to the repository that its application has moved to. Returns whether it did. */
+  async #followOrigin({ url, preview }: Source): Promise<boolean> {
+    const { parts, ledger, sourceOf } = this.#of
+    const moved = preview && sourceOf(preview.of)?.url
+    if (!moved || moved === url) return false
+    const reason = "its application has moved to another repository"
+    const result = await ledger.apply({
+      type: "change-source",
+      url: moved,
+      reason,
+      at: parts.clock.now(),
+      by: "immunity",
+    })
+    return result.kind === "done"
+  }
+
+  /** Reads required checks if that is due, or if a command waits for it. Returns the delay until the next reading. */
+  async #readChecks(isAwaited: boolean, signal: AbortSignal): Promise<Duration> {
+    const { parts, ledger, conditions } = this.#of
+    const { clock, pace } = parts
+    const app = ledger.peek()
+    const commits = awaitingChecks(app, clock.now())
+    const unreadable = { kind: "checks-unreadable" } as const
+    if (commits.length === 0) {
+      this.#checkedAt = undefined
+      conditions.clear(unreadable)
+      return Number.POSITIVE_INFINITY
+    }
+    const pause = checksPause(commits, clock.now(), pace.poll * commits.length)
+    const left = this.#checkedAt === undefined ? 0 : this.#checkedAt + pause - clock.mono()
+    if (left > 0 && !isAwaited) return left
+    this.#checkedAt = clock.mono()
+    try {
+      for (const commit of commits) await ledger.apply(await readChecks(parts, app, commit, signal))
+      conditions.clear(unreadable)
+    } catch (error) {
+      if (!signal.aborted) conditions.setError(unreadable, error)
+    }
+    return pause
   }
 
   /** Only after a successful poll, because watching a folder on a hung file system would block the process. */

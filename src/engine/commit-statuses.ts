@@ -1,4 +1,5 @@
 import { evolve } from "../core/evolve.ts"
+import { statusPrefix } from "../core/model/commit-checks.ts"
 import { commitOf } from "../core/model/configuration.ts"
 import type { RolloutNumber } from "../core/model/ids.ts"
 import { explorationClause } from "../core/releases/exploration.ts"
@@ -19,7 +20,7 @@ export const commitStatusesIn = (app: Application, events: readonly Recorded[]):
 
 function statusOfBuild({ app }: Application, recorded: Recorded): StatusUpdate | undefined {
   const { event } = recorded
-  const context = `immunity/${app}`
+  const context = `${statusPrefix}${app}`
   const update = (state: CommitStatus["state"], commit: string, description: string): StatusUpdate => ({
     recorded,
     status: { commit, context, state, description },
@@ -54,7 +55,7 @@ function statusesOfRollouts(app: Application, events: readonly Recorded[]): read
     const explored = rollout.phase.name === "succeeded" && explorationClause(after, rollout)
     const status = {
       commit: commitOf(rollout.release),
-      context: `immunity/${app.app}/${rollout.region}`,
+      context: `${statusPrefix}${app.app}/${rollout.region}`,
       state: isPostponed(after, rollout) ? "pending" : stateOf(rollout),
       ...waitingOf(rollout),
       description: `${wordFor(rollout)}: ${explored ? `${explored}; ` : ""}${recorded.because}`,

@@ -1,10 +1,12 @@
 import type { AppName, ServerName } from "../core/model/ids.ts"
 import type { Policy } from "../core/model/policy.ts"
 import type { Duration } from "../core/model/time.ts"
+import type { Rejection } from "../core/state/application.ts"
 import type { Agent } from "../ports/agent.ts"
 import type { Clock } from "../ports/clock.ts"
 import type { CommandQueue } from "../ports/command-queue.ts"
 import type { Evidence } from "../ports/evidence.ts"
+import type { ChecksOf } from "../ports/git-host.ts"
 import type { Hooks } from "../ports/hooks.ts"
 import type { Journal } from "../ports/journal.ts"
 import type { Leases } from "../ports/leases.ts"
@@ -32,6 +34,8 @@ export type Dependencies = {
   readonly commandQueue: CommandQueue
   readonly snapshots: Snapshots
   readonly source: CommitSource
+  /** Absent: no Git host is known. */
+  readonly checksOf?: ChecksOf | undefined
   readonly metrics: Readonly<Record<string, MetricsSource>>
   /** The source for analyses of external deployments. */
   readonly requests?: RequestMetrics | undefined
@@ -65,13 +69,11 @@ export type Dependencies = {
 export type ReadPolicy = (
   text: string | undefined,
   pins: string | undefined,
-  app: AppName,
+  /** The names that the file may have, from the application's identifier to its present name. */
+  names: readonly AppName[],
   /** The file's folder in its repository, which is "" at the top; absent: unknown. */
   folder?: string,
-) =>
-  | { readonly policy: Policy }
-  /** `meantFor`: the application that the file names, when it is another one. */
-  | { readonly problems: readonly string[]; readonly meantFor?: AppName | undefined }
+) => { readonly policy: Policy } | Rejection
 
 /** Intervals and time limits, in milliseconds. */
 export type Pace = {

@@ -1,5 +1,5 @@
 import type { Condition } from "../core/conditions/condition.ts"
-import type { AppName, RegionName } from "../core/model/ids.ts"
+import type { AppName, CommitId, RegionName } from "../core/model/ids.ts"
 import type { Duration } from "../core/model/time.ts"
 import type { Application, Source } from "../core/state/application.ts"
 import type { Command } from "../core/state/input.ts"
@@ -7,6 +7,7 @@ import { KeyedQueue } from "../lib/serial-queue.ts"
 import type { QueuedCommand } from "../ports/command-queue.ts"
 import type { StoredEvent } from "../ports/journal.ts"
 import { type Traffic, UserErrors } from "./analysis/user-errors.ts"
+import { AppNames } from "./app-names.ts"
 import { checkRepository, type RepositoryCheck } from "./check-repository.ts"
 import type { ClusterView } from "./cluster/cluster-view.ts"
 import { LeaseManager } from "./cluster/lease-manager.ts"
@@ -36,6 +37,8 @@ export interface Engine {
   /** Reads the journal and begins with its applications. */
   start(): Promise<void>
   stop(): Promise<void>
+  /** Everything else here takes and returns identifiers. */
+  readonly names: AppNames
   apps(): readonly AppName[]
   state(app: AppName): Application | undefined
   /** The version of its journal stream that `state` shows; 0 without a stream. */
@@ -54,8 +57,8 @@ export interface Engine {
   follows(app: AppName): boolean
   /** The repository's default branch; `main` if the repository is unreachable. */
   defaultBranch(url: string): Promise<string>
-  /** Whether this repository may be added under that name. */
-  checkRepository(app: AppName, source: Source): Promise<RepositoryCheck>
+  /** Whether this repository may be the application's source, and whether it contains the expected commits. */
+  checkRepository(app: AppName, source: Source, expected?: readonly CommitId[]): Promise<RepositoryCheck>
   /** Executes an operator's command, at most once per ID. */
   submit(app: AppName, command: Command, by: string, commandId: string): Promise<Result>
   /** Announces that a repository may have new commits; forged or repeated hints do no harm. */
@@ -69,6 +72,9 @@ export interface Engine {
 export function createEngine(given: Dependencies): Engine {
   const parts: Dependencies = { ...given, clock: slewedClock(given.clock) }
   const loops = new Map<AppName, ApplicationLoop>()
+  const names = new AppNames((app) => loops.has(app))
+  /** Commands that claim the same name run one at a time. */
+  const claims = new KeyedQueue()
   const listeners = new Set<(event: StoredEvent) => void>()
   /** Applications with something in progress. */
   const moving = new Set<AppName>()
@@ -99,6 +105,8 @@ export function createEngine(given: Dependencies): Engine {
     idleInterval: () => Math.max(parts.pace.push, leases.held * idleSpacingMs),
     conditions: (app) => currentConditions(app, loops.get(app), shared, userErrors),
     onEvents,
+    names,
+    sourceOf: (app) => loops.get(app)?.ledger.peek().source,
     setActive(app, isMoving) {
       if (!isMoving) moving.delete(app)
       else if (moving.add(app).size === 1) {
@@ -144,8 +152,31 @@ export function createEngine(given: Dependencies): Engine {
     return loop.ledger.apply({ ...command, at: parts.clock.now(), by }, id)
   }
   const follower = new JournalFeed(parts, (event) => open(event.stream).take(event))
+  const submit: Engine["submit"] = async (app, command, by, commandId) => {
+    const known = loops.get(app)
+    if (!known && command.type !== "add-app" && command.type !== "protect") {
+      return { kind: "refused", refusal: { code: "unknown", message: `there is no application ${app}` } }
+    }
+    const kept = await parts.journal.commandResult(commandId)
+    if (kept !== undefined) {
+      const refusal = keyConflict(kept, command)
+      if (refusal) return { kind: "refused", refusal }
+      return { kind: "done", events: [], version: known?.ledger.version ?? 0 }
+    }
+    const loop = known ?? open(app)
+    // A new application needs its lease first, which takes a moment.
+    for (let tries = 0; loop.ledger.epoch === 0 && !loop.follows && tries < 100; tries++)
+      await parts.clock.sleep(50)
+    if (!loop.follows) await loop.fetchFor(command)
+    const here = loop.follows
+      ? undefined
+      : await loop.ledger.apply({ ...command, at: parts.clock.now(), by }, commandId)
+    if (here && here.kind !== "not-leader") return here
+    return forward(parts, { id: commandId, app, command, by })
+  }
 
   return {
+    names,
     async start() {
       follower.startAfter(await replay(parts, open))
       settled = true
@@ -190,28 +221,18 @@ export function createEngine(given: Dependencies): Engine {
     follows: (app) => loops.get(app)?.follows ?? false,
     defaultBranch: (url) =>
       parts.source.defaultBranch(url, AbortSignal.timeout(parts.pace.call)).catch(() => "main"),
-    checkRepository: (app, source) => checkRepository(parts, app, source),
-    async submit(app, command, by, commandId) {
-      const known = loops.get(app)
-      if (!known && command.type !== "add-app" && command.type !== "protect") {
-        return { kind: "refused", refusal: { code: "unknown", message: `there is no application ${app}` } }
-      }
-      const kept = await parts.journal.commandResult(commandId)
-      if (kept !== undefined) {
-        const refusal = keyConflict(kept, command)
-        if (refusal) return { kind: "refused", refusal }
-        return { kind: "done", events: [], version: known?.ledger.version ?? 0 }
-      }
-      const loop = known ?? open(app)
-      // A new application needs its lease first, which takes a moment.
-      for (let tries = 0; loop.ledger.epoch === 0 && !loop.follows && tries < 100; tries++)
-        await parts.clock.sleep(50)
-      if (!loop.follows) await loop.fetchFor(command)
-      const here = loop.follows
-        ? undefined
-        : await loop.ledger.apply({ ...command, at: parts.clock.now(), by }, commandId)
-      if (here && here.kind !== "not-leader") return here
-      return forward(parts, { id: commandId, app, command, by })
+    checkRepository: (app, source, expected) =>
+      checkRepository({ ...parts, namesOf: names.of }, app, source, expected),
+    submit(app, command, by, commandId) {
+      const name = claimedBy(app, command)
+      if (name === undefined) return submit(app, command, by, commandId)
+      return claims.run(name, async () => {
+        // Another control plane may have taken the name a moment ago.
+        if (command.type === "rename-app") await follower.catchUp()
+        if (!names.belongsToAnother(app, name)) return submit(app, command, by, commandId)
+        const message = `the name ${name} belongs to another application, which keeps it even after a renaming or a removal; choose another name`
+        return { kind: "refused", refusal: { code: "wrong-phase", message } }
+      })
     },
     hint: (app) => loops.get(app)?.hint(),
     listen(listener) {
@@ -219,6 +240,11 @@ export function createEngine(given: Dependencies): Engine {
       return () => listeners.delete(listener)
     },
   }
+}
+
+function claimedBy(app: AppName, command: Command): AppName | undefined {
+  if (command.type === "rename-app") return command.name
+  return command.type === "add-app" || command.type === "protect" ? app : undefined
 }
 
 /** How many states, and how many cluster views, stay unpacked. */

@@ -6,8 +6,9 @@ import type { AppName, InstanceId } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import { releaseConcerned } from "../core/operations/release-behind.ts"
 import { scheduleEffects } from "../core/operations/scheduled-commands.ts"
-import type { Application } from "../core/state/application.ts"
+import type { Application, Source } from "../core/state/application.ts"
 import type { Effect, MeasureSpec } from "../core/state/effects.ts"
+import type { Event } from "../core/state/events.ts"
 import type { Command } from "../core/state/input.ts"
 import { wanted } from "../core/wanted.ts"
 import type { KeyedQueue } from "../lib/serial-queue.ts"
@@ -17,6 +18,7 @@ import { type Activity, activityAt } from "./activity.ts"
 import { AlertReviewer } from "./alert-reviewer.ts"
 import { AnalysisRunner } from "./analysis/analysis-runner.ts"
 import type { UserErrors } from "./analysis/user-errors.ts"
+import type { AppNames } from "./app-names.ts"
 import { isUneventful, recordServerConditions } from "./cluster/cluster-conditions.ts"
 import { type ClusterView, capacityIn, factsFor, taskReportsIn } from "./cluster/cluster-view.ts"
 import { actWithin, type Holding, type LeaseManager } from "./cluster/lease-manager.ts"
@@ -65,6 +67,8 @@ export type Shared = {
   /** All current conditions of an application, including those that its loop does not record. */
   readonly conditions: (app: AppName) => readonly Condition[]
   readonly onEvents: (events: readonly StoredEvent[]) => void
+  readonly names: AppNames
+  readonly sourceOf: (app: AppName) => Source | undefined
   /** Reports whether an application is active, so that servers are polled more often. */
   readonly setActive: (app: AppName, moving: boolean) => void
 }
@@ -109,11 +113,11 @@ export class ApplicationLoop implements Holding {
     const callbacks = {
       onEvents: (events: readonly StoredEvent[]) => {
         shared.snapshots.onEvents(this.ledger, events)
+        if (events.some(({ event }) => event.type === "app-renamed")) this.#recordNames(this.ledger.state)
         shared.onEvents(events)
-        // A re-added application must not wait for a delayed poll or use its former repository.
-        if (events.some(({ event, version }) => event.type === "app-added" && version > 1)) {
+        // The application must not wait for a delayed poll, or use its former source or name.
+        if (events.some(({ event, version }) => version > 1 && changesPolling.includes(event.type)))
           this.#reader.startOver()
-        }
         this.poke()
       },
       conditions: () => shared.conditions(app),
@@ -129,6 +133,8 @@ export class ApplicationLoop implements Holding {
       foundAt: () => this.#currentActivity().foundAt,
       held: () => shared.leases.held,
       conditions: this.conditions,
+      namesOf: shared.names.of,
+      sourceOf: shared.sourceOf,
     })
     this.#hooks = new HookCaller(parts, (job, outcome) =>
       this.ledger.apply({ type: "job-ended", job, outcome, at: parts.clock.now(), by: "immunity" }),
@@ -188,8 +194,13 @@ export class ApplicationLoop implements Holding {
   /** Begins with a snapshot instead of the first event. */
   restore(snapshot: Snapshot): void {
     this.ledger.restore(snapshot)
+    this.#recordNames(snapshot.state)
     this.#activity = activityAt(snapshot.version, snapshot.state)
     this.#shared.snapshots.restored(this.ledger)
+  }
+
+  #recordNames({ app, names }: Application): void {
+    if (names) this.#shared.names.record(app, names)
   }
 
   /** Applies a stored event. An event that cannot be read stops this application alone. */
@@ -213,13 +224,14 @@ export class ApplicationLoop implements Holding {
     this.#reader.hint()
   }
 
-  /** Reads the repository first if a command may mean a commit that was pushed since the last poll. */
+  /** Reads the repository first if a command may mean a commit that was pushed, or has passed its checks, since the last poll. */
   async fetchFor(command: Command): Promise<void> {
     if (command.type !== "deploy") return
-    const { commit, hotfix } = command
-    const mayBeNew =
-      commit === undefined ? hotfix : !this.ledger.peek().commits.some(({ id }) => id.startsWith(commit))
-    if (mayBeNew) await this.#reader.pollNow(fetchTimeout)
+    const { commit, hotfix, skipChecks } = command
+    const { commits, source } = this.ledger.peek()
+    const mayBeNew = commit === undefined ? hotfix : !commits.some(({ id }) => id.startsWith(commit))
+    const isBuilt = commits.findLast(({ id }) => id.startsWith(commit ?? ""))?.state.name === "built"
+    if (mayBeNew || (source.checks && !skipChecks && !isBuilt)) await this.#reader.pollNow(fetchTimeout)
   }
 
   async #work(epoch: number, until: AbortSignal): Promise<void> {
@@ -442,6 +454,8 @@ export class ApplicationLoop implements Holding {
     else log.warn(context, condition.message)
   }
 }
+
+const changesPolling: readonly Event["type"][] = ["app-added", "app-renamed", "source-changed"]
 
 const commandFailures = [
   "fence-failed",

@@ -7,6 +7,7 @@ import { queuedCheckNames } from "../core/model/queued-checks.ts"
 import { explorationClause } from "../core/releases/exploration.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
+import { nameOf } from "../core/state/names.ts"
 import { headRelease, newestRelease } from "../core/state/newest-release.ts"
 import { haltingCheckOf } from "../core/state/queued-checks.ts"
 import { awaitsRecovery } from "../core/state/rollout.ts"
@@ -33,6 +34,7 @@ export function notificationsFor(
   const all = newestPolicy(app)
   if (all.length === 0) return []
   const targets = all.filter(({ channel }) => channel !== "cdevents")
+  const name = nameOf(app)
   let after: Application | undefined
   const messages = events.flatMap((recorded, i) => {
     const topic = topicOf(recorded.event)
@@ -40,7 +42,7 @@ export function notificationsFor(
       (target) => topic !== undefined && target.on.includes(topic) && suits(app, target, recorded.event),
     )
     if (receivers.length === 0 || isBisectionTest(app, recorded.event)) return []
-    const text = `${app.app}: ${sentenceOf(app, recorded)}`
+    const text = `${name}: ${sentenceOf(app, recorded)}`
     after ??= events.reduce(evolve, app)
     const pipeline = after.removed ? undefined : describePipeline(after, releaseIn(after, recorded.event))
     const status = statusOf(
@@ -57,10 +59,10 @@ export function notificationsFor(
       ...(target.channel === undefined ? {} : { channel: target.channel }),
       id: `${app.app}-${recorded.at}-${i}-${storedEventType(recorded.event.type)}`,
       at: recorded.at,
-      app: app.app,
+      app: name,
       type: storedEventType(recorded.event.type),
       text: joinSentences([text, details, nextStep]),
-      page: pageOf(app.app, recorded.event),
+      page: pageOf(name, recorded.event),
       ...(pipeline && { pipeline }),
       data: encodeEvent(recorded.event),
     }))

@@ -1,6 +1,5 @@
 import { expect, it } from "vitest"
 import { CoreWorld } from "../testing/core-world.ts"
-import type { Dependencies } from "./dependencies.ts"
 import { newCommits } from "./poll.ts"
 
 it("a polled commit records the source at the start of the poll", async () => {
@@ -14,7 +13,8 @@ it("a polled commit records the source at the start of the poll", async () => {
       head: async () => "c".repeat(40),
       commits: async () => [{ commit: "c".repeat(40), changed: [] }],
     },
-  } as unknown as Dependencies
+    namesOf: () => ["papi"],
+  } as unknown as Parameters<typeof newCommits>[0]
   const found = await newCommits(
     parts,
     world.state,

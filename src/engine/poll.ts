@@ -4,7 +4,7 @@ import type { Application } from "../core/state/application.ts"
 import type { Input } from "../core/state/input.ts"
 import { newestCommit } from "../core/state/soundness.ts"
 import type { Dependencies } from "./dependencies.ts"
-import { policyReader } from "./read-policy-of.ts"
+import { type PolicyParts, policyReader } from "./read-policy-of.ts"
 
 /** The maximum number of commits per poll. */
 const maxCommitsPerPoll = 20
@@ -49,7 +49,7 @@ export type Seen = { readonly inputs: readonly Input[]; readonly again?: Duratio
 
 /** Reads the repository; new commits become inputs, oldest first. Throws when it cannot be read. */
 export async function newCommits(
-  parts: Dependencies,
+  parts: PolicyParts & Pick<Dependencies, "source" | "clock">,
   app: Application,
   known: (head: CommitId) => Head,
   signal: AbortSignal,
@@ -58,22 +58,27 @@ export async function newCommits(
   if (app.source.url === "") return { inputs: [] }
   const head = await parts.source.head(app.source, signal)
   const { stood, isRead } = known(head)
-  if (isRead || newestCommit(app)?.id === head) return { inputs: [] }
+  const { source, formerSource } = app
+  if (!formerSource && (isRead || newestCommit(app)?.id === head)) return { inputs: [] }
   const isKnown = app.commits.some(({ id }) => id === head)
-  if (isKnown && stood < mayLag) return { inputs: [], again: mayLag - stood }
+  if (isKnown && !formerSource && stood < mayLag) return { inputs: [], again: mayLag - stood }
   const ids = app.commits.map(({ id }) => id)
   const missing = ids.length > 0 ? await parts.source.missing(app.source, ids, head, signal) : []
   const at = parts.clock.now()
-  const by = { source: app.source, at, by: "immunity" } as const
+  const by = { source, at, by: "immunity" } as const
   const gone = app.commits.filter(({ id, withdrawn }) => !withdrawn && missing.includes(id))
   const back = app.commits.filter(({ id, withdrawn }) => withdrawn && !missing.includes(id))
   const rewritten: readonly Input[] =
     gone.length + back.length === 0
       ? []
       : [{ type: "branch-rewritten", ...by, head, gone: gone.map(idOf), back: back.map(idOf) }]
-  if (isKnown) return { inputs: rewritten }
+  // It comes last, so that a poll that is interrupted is repeated as the first one of the new source.
+  const read: readonly Input[] = formerSource ? [{ type: "source-read", ...by }] : []
+  if (isKnown) return { inputs: [...rewritten, ...read] }
   const since = app.commits.findLast(({ id }) => !missing.includes(id))?.id
-  const found = await parts.source.commits(app.source, since, head, maxCommitsPerPoll, signal)
+  const formerFolder =
+    formerSource && formerSource.folder !== source.folder ? (formerSource.folder ?? "") : undefined
+  const found = await parts.source.commits(source, since, head, maxCommitsPerPoll, signal, formerFolder)
   const policyOf = await policyReader(parts, app.app, app.source)
   const seen = found
     .filter(({ commit }) => !ids.includes(commit))
@@ -85,7 +90,7 @@ export async function newCommits(
         config: policyOf(config),
       }),
     )
-  return { inputs: [...rewritten, ...seen] }
+  return { inputs: [...rewritten, ...seen, ...read] }
 }
 
 const idOf = ({ id }: { readonly id: CommitId }): CommitId => id

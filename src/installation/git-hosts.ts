@@ -1,6 +1,7 @@
 import { exit, Stop } from "../lib/exit.ts"
 import type { GitHost } from "../ports/git-host.ts"
-import { gitHost, gitHostName, isApiOf } from "../providers/git-host/index.ts"
+import { gitHost, gitHostName, httpsUrlOf, isApiOf } from "../providers/git-host/index.ts"
+import { identifyApp } from "./app-names.ts"
 import { type Folders, foldersIn, webhookSecretIn } from "./folders.ts"
 import { publicUrlOf } from "./public-url.ts"
 import { isSecretName, readSecret, secretFromInput, secretNames, writeSecret } from "./secret-files.ts"
@@ -11,6 +12,12 @@ export function gitHostOf(folders: Folders, app: string): GitHost | undefined {
   const name = readSecret(folders.gitHosts, app)
   const isKnown = name !== undefined && readSecret(folders.webhooks, name) !== undefined
   return isKnown ? gitHostBehind(folders, app, name) : undefined
+}
+
+/** The stored API URL of this repository comes first, because a connection may predate a move of the repository. */
+export function checksHostOf(folders: Folders, app: string, cloneUrl: string): GitHost | undefined {
+  const stored = gitToken(folders, httpsUrlOf(cloneUrl))
+  return stored ? gitHostBehind(folders, app, stored.name) : gitHostOf(folders, app)
 }
 
 /** The token of the stored API URL for exactly this repository, and that webhook's name. */
@@ -43,7 +50,8 @@ export async function connectGitHost(
       `"${app}" is not a valid application name; list applications with: immunity ls`,
     )
   const folders = foldersIn(dir)
-  const here = `${publicUrlOf(url, "--url")}/webhooks/${app}`
+  const identifier = identifyApp(dir, app)
+  const here = `${publicUrlOf(url, "--url")}/webhooks/${identifier}`
   const known = readSecret(folders.webhooks, name)
   const address =
     known ??
@@ -55,12 +63,12 @@ export async function connectGitHost(
       `${known === undefined ? "standard input" : `the webhook ${name}`} must contain a repository's API URL, such as https://TOKEN@api.github.com/repos/OWNER/NAME; see docs/deploy/git-hosts.md`,
     )
   if (known === undefined) writeSecret(folders.webhooks, name, address)
-  await gitHostBehind(folders, app, name)
+  await gitHostBehind(folders, identifier, name)
     .connect(here, AbortSignal.timeout(20_000))
     .catch((error: Error) => {
       throw new Stop(exit.broken, error.message)
     })
-  writeSecret(folders.gitHosts, app, name)
+  writeSecret(folders.gitHosts, identifier, name)
   process.stdout.write(
     `${kind} now sends push and merge request events to ${here}. To report commit statuses, add to immunity.yaml: notify: [{ ${kind}: ${name} }]\n`,
   )

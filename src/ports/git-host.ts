@@ -1,3 +1,5 @@
+import type { CheckRun } from "../core/model/commit-checks.ts"
+
 /** A signed webhook event about an application's repository. */
 export type GitHostEvent =
   | { readonly kind: "merge-request"; readonly number: number; readonly into: string; readonly head: string }
@@ -12,6 +14,8 @@ export interface GitHost {
   read(headers: Readonly<Record<string, unknown>>, body: Buffer): GitHostEvent | undefined
   /** The text of a file at a commit; undefined where there is none. */
   file(path: string, commit: string, signal: AbortSignal): Promise<string | undefined>
+  /** The checks of a commit, without attempts that a re-run has replaced. */
+  checks(commit: string, signal: AbortSignal): Promise<readonly CheckRun[]>
   /** Updates the comment that starts with the line `mark`, or creates it if `anew` is set. */
   comment(
     mergeRequest: number,
@@ -19,3 +23,9 @@ export interface GitHost {
     signal: AbortSignal,
   ): Promise<void>
 }
+
+/** The host that reports the checks of an application's repository; undefined if none is known. */
+export type ChecksOf = (app: string, url: string) => Pick<GitHost, "checks"> | undefined
+
+export const noGitHost =
+  "the server has no API URL for this repository; store it with immunity webhook set NAME, as docs/deploy/git-hosts.md describes"

@@ -14,8 +14,20 @@ export type SeenCommit = {
    * They are relative to the build's root, and leave out folders that the application does not use.
    */
   readonly changed: readonly string[]
+  /** Its message asks not to deploy it. */
+  readonly skips?: true | undefined
   /** The text of immunity.yaml at that commit; undefined when there is none. */
   readonly config: string | undefined
+}
+
+/** The repository can be read, but lacks the branch. `successor`: its default branch, or else any other. */
+export class BranchMissing extends Error {
+  readonly successor: string
+
+  constructor(message: string, successor: string) {
+    super(message)
+    this.successor = successor
+  }
 }
 
 /** Reads commits. No code of a repository ever runs here. */
@@ -29,13 +41,17 @@ export interface CommitSource {
    * Returns the function that stops watching, or undefined if this source cannot be watched.
    */
   watch?(source: Source, onChange: () => void): (() => void) | undefined
-  /** The newest `limit` commits from `since` to `head`, oldest first; only the head if `since` is unknown. */
+  /**
+   * The newest `limit` commits from `since` to `head`, oldest first; only the head if `since` is unknown.
+   * `formerFolder`: the application's folder at `since`, if that was another one; "" is the whole repository.
+   */
   commits(
     source: Source,
     since: CommitId | undefined,
     head: CommitId,
     limit: number,
     signal: AbortSignal,
+    formerFolder?: string,
   ): Promise<readonly SeenCommit[]>
   /** The given commits that are not in the history of `head`. */
   missing(

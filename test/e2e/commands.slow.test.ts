@@ -162,7 +162,7 @@ describe("CLI commands", () => {
     expect(sentence).toContain("immunity.yaml has app: other, but this application is named papi")
     expect(todo).toContain("Fix immunity.yaml")
     expect(sentence).toContain(
-      "change it to app: papi, or add the repository again (immunity app add URL --name other)",
+      "change it to app: papi, or rename the application (immunity app rename papi other --reason WHY)",
     )
     const empty = join(cluster.dir, "nowhere")
     const missing = await run("app", "add", empty, "--name", "nowhere")

@@ -2,7 +2,7 @@ import { join } from "node:path"
 import { afterAll, expect, it } from "vitest"
 import { slowMinute, until } from "../../src/testing/wait.ts"
 import { git } from "../support/cluster.ts"
-import { clusterForTests, smallPapi } from "../support/for-tests.ts"
+import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.ts"
 import { realGitea } from "../support/gitea.ts"
 import { immunity } from "../support/run.ts"
 
@@ -87,4 +87,36 @@ it.skipIf(!gitea)(
     await commented("does not weaken the deployment safeguards of `papi`.")
   },
   6 * slowMinute,
+)
+
+it.skipIf(!gitea)(
+  "a commit waits for a required check, through a failure and a re-run",
+  async () => {
+    if (!gitea) return
+    const required = await commandLineOf(papi)(
+      "app",
+      "source",
+      "papi",
+      "--check",
+      "CI / test (push)",
+      "--reason",
+      "CI",
+      "--yes",
+    )
+    expect(required.stdout).toContain('has no check "CI / test (push)"')
+    const commit = papi.commit("second version", "none")
+    git(papi.repository, "push", "--quiet", gitea.remote("papi"), "main")
+    const report = (state: string, context = "CI / test (push)") =>
+      gitea.call("POST", `repos/ana/papi/statuses/${commit}`, { context, state })
+    const newest = async () => (await papi.app()).commits[0]
+    await report("pending")
+    // More than one page.
+    for (let i = 0; i < 30; i++) await report("failure", `optional ${i}`)
+    await report("failure")
+    await until("the failure", async () => (await newest())?.detail.includes("has failed"), slowMinute)
+    expect((await papi.app()).todo).toContain("--skip-checks")
+    await report("success")
+    await until("the build", async () => (await newest())?.state === "built", slowMinute)
+  },
+  3 * slowMinute,
 )

@@ -2,6 +2,7 @@ import type { ApiParts } from "../../src/api/parts.ts"
 import { createApi } from "../../src/api/server.ts"
 import { decide } from "../../src/core/decide.ts"
 import type { Command } from "../../src/core/state/input.ts"
+import { AppNames } from "../../src/engine/app-names.ts"
 import type { UserDirectory } from "../../src/ports/users.ts"
 import type { CoreWorld } from "../../src/testing/core-world.ts"
 
@@ -32,6 +33,7 @@ export async function apiAlone(
   }
   const known = new Set(apps)
   const engine = {
+    names: new AppNames((app) => known.has(app)),
     apps: () => apps,
     state: (app: string) => (known.has(app) ? world.state : undefined),
     version: () => 1,
@@ -54,6 +56,7 @@ export async function apiAlone(
     users,
     pages,
     gitHostOf,
+    checksOf: () => undefined,
     clock: { now: () => world.now, mono: () => 0 },
     journal: { read: async () => [] },
     histories: { of: async () => ({ rollouts: [] }) },

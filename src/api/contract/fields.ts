@@ -21,12 +21,17 @@ export const Added = Type.Object({
   ok: Type.Literal(true),
   version: Type.Number(),
   app: Type.String(),
+  /** The application existed, and now follows this source, because its former one was gone. */
+  sourceChanged: Type.Optional(Type.Literal(true)),
   /** Why the application makes no progress yet. */
   warning: Type.Optional(Type.String()),
   /** How each region protects its users, and why. */
   regions: Type.Optional(Type.Array(Type.Object({ region: Type.String(), treatment: Type.String() }))),
 })
 export type Added = Static<typeof Added>
+/** `notes`: what happens next, and what else may need a change. */
+export const SourceChanged = Type.Object({ ...Done.properties, notes: Type.Array(Type.String()) })
+export type SourceChanged = Static<typeof SourceChanged>
 /** `until`: when the preview is removed. */
 export const Previewed = Type.Object({
   ok: Type.Literal(true),

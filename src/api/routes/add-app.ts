@@ -2,13 +2,16 @@ import type { FastifyRequest } from "fastify"
 import type { Static } from "typebox"
 import { maxima } from "../../core/model/maxima.ts"
 import { unreachable } from "../../core/model/unreachable.ts"
+import { changedSource } from "../../core/operations/registration.ts"
 import { isGone } from "../../core/operations/remove.ts"
 import { treatments } from "../../core/rollout/treatment.ts"
-import type { Source } from "../../core/state/application.ts"
+import type { Application, Source } from "../../core/state/application.ts"
+import { liveCommits } from "../../core/state/places.ts"
 import type { commands } from "../contract/commands.ts"
 import type { Added } from "../contract/fields.ts"
 import { ApiError, type ApiParts } from "../parts.ts"
 import { takenAddresses } from "../taken-addresses.ts"
+import { inspectChecks, sourceChangeIn } from "./change-source.ts"
 import { checkName, submit } from "./submit.ts"
 
 /** Adds an application under the given name, or else the one in its immunity.yaml. */
@@ -17,14 +20,19 @@ export async function addApp(
   request: FastifyRequest,
   body: Static<(typeof commands)["add-app"]["body"]>,
 ): Promise<Added> {
-  if (body.tags !== undefined && body.branch !== undefined)
-    throw new ApiError("bad-request", "specify a branch or tags, not both")
-  const branch = body.tags
-    ? `refs/tags/${body.tags}`
-    : (body.branch ?? (await parts.engine.defaultBranch(body.url)))
-  const source = { url: body.url, branch, ...(body.folder ? { folder: body.folder } : {}) }
-  const app = body.app ?? (await declaredName(parts, source))
-  checkName(app)
+  const change = sourceChangeIn(body)
+  const branch = change.branch ?? (await parts.engine.defaultBranch(body.url))
+  const source = changedSource({ url: body.url, branch }, change)
+  const name = body.app ?? (await declaredName(parts, source))
+  checkName(name)
+  const app = parts.engine.names.identify(name)
+  const present = parts.engine.names.present(app)
+  if (name !== present)
+    throw new ApiError(
+      "wrong-phase",
+      `${name} is a former name of ${present}, and still refers to its history and data; choose another name`,
+    )
+  await inspectChecks(parts, app, source, undefined)
   const known = parts.engine.state(app)
   const { length } = parts.engine.apps()
   if (!known && length >= maxima.applications)
@@ -32,8 +40,37 @@ export async function addApp(
       "wrong-phase",
       `this control plane has ${length} applications, and the limit is ${maxima.applications}: add the application to another control plane`,
     )
+  if (known && (await hasMoved(parts, known, source))) {
+    const { url, folder = "" } = source
+    const command = {
+      type: "change-source",
+      ...change,
+      url,
+      branch,
+      folder,
+      reason: "added again after its source had moved",
+    } as const
+    return { ...(await submit(parts, request, app, command)), app: name, sourceChanged: true }
+  }
   const seen = known && !isGone(known) ? {} : await mayBeAdded(parts, app, source)
-  return { ...(await submit(parts, request, app, { type: "add-app", source })), app, ...seen }
+  return { ...(await submit(parts, request, app, { type: "add-app", source })), app: name, ...seen }
+}
+
+/**
+ * Whether the application's source is gone and this one continues its history. Anything else may be an attempt to add
+ * a second application, which must not get the secrets of the first.
+ */
+async function hasMoved({ engine }: ApiParts, app: Application, source: Source): Promise<boolean> {
+  const live = liveCommits(app)
+  if (live.length === 0 || app.source.preview || (app.source.folder ?? "") !== (source.folder ?? ""))
+    return false
+  const former = await engine.checkRepository(app.app, app.source)
+  if (former.kind !== "not-yet" || former.cause !== "unreadable") return false
+  // A host that is merely down does not make another branch the application's source.
+  const isRenamed = source.url === app.source.url && former.successor === source.branch
+  if (!isRenamed && source.branch !== app.source.branch) return false
+  const check = await engine.checkRepository(app.app, source, live)
+  return check.kind === "well" && check.missing.length === 0
 }
 
 /**

@@ -45,7 +45,9 @@ export async function addPreview(
       `${of} has ${others.length} previews, which is the limit (\`previews.most\` in immunity.yaml); remove one first: immunity app remove ${others[0]?.app} --reason WHY`,
     )
   const until = parts.clock.now() + (minutes === undefined ? lasts : minutes * minute)
-  const source = { ...shown.source, branch, preview: { of, until } }
+  // A preview has no users to protect, and is most useful before CI has finished.
+  const { checks: _, ...repository } = (known ?? shown).source
+  const source = { ...repository, branch, preview: { of, until } }
   if (!known) {
     const check = await engine.checkRepository(app, source)
     if (check.kind !== "well")

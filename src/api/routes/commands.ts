@@ -4,6 +4,7 @@ import type { Definition, PathParameters } from "../contract/definition.ts"
 import { ApiError, type ApiParts } from "../parts.ts"
 import { addApp } from "./add-app.ts"
 import { addPreview } from "./add-preview.ts"
+import { changeSource } from "./change-source.ts"
 import { flaggerRoute } from "./flagger.ts"
 import { gitHostWebhook } from "./git-host-webhook.ts"
 import { presentState } from "./reads.ts"
@@ -22,6 +23,10 @@ export function commandRoutes(api: Api, parts: ApiParts): void {
   api.route({
     ...routeOf(commands["add-app"]),
     handler: async (request) => addApp(parts, request, request.body),
+  })
+  api.route({
+    ...routeOf(commands["change-source"]),
+    handler: async (request) => changeSource(parts, request, request.params.app, request.body),
   })
   api.route({
     ...routeOf(commands.preview),

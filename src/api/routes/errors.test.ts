@@ -1,5 +1,6 @@
 import { expect, it } from "vitest"
 import type { Recorded } from "../../core/state/events.ts"
+import { AppNames } from "../../engine/app-names.ts"
 import type { ApiParts } from "../parts.ts"
 import { readErrors } from "./errors.ts"
 
@@ -13,7 +14,7 @@ it("recent errors are those at the end of a log, however long it is", async () =
   }
   const requested = { type: "instance-requested", pool: 7, instance: "papi-r7-1" }
   const parts = {
-    engine: { apps: () => ["papi"], state: () => ({ rollouts: {} }) },
+    engine: { names: new AppNames(() => true), apps: () => ["papi"], state: () => ({ rollouts: {} }) },
     agents: new Map([["local", agent]]),
   } as unknown as ApiParts
   const errors = await readErrors(parts, "papi", 7, [{ event: requested } as unknown as Recorded])

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest"
+import { AppNames } from "../../engine/app-names.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
 import type { User } from "../../ports/users.ts"
 import { openStore, type Store } from "../../store/store.ts"
@@ -30,7 +31,7 @@ async function streamed(
     ready: Promise.resolve(),
     token: "t",
     journal,
-    engine: { listen: () => () => undefined },
+    engine: { names: new AppNames(() => true), listen: () => () => undefined },
     killSwitch: { because: () => [] },
     log: { warn: () => undefined },
   }
@@ -64,7 +65,12 @@ it.each([
     return () => undefined
   }
   const users = { isPrivate: () => true, ofToken: () => user }
-  const api = await createApi({ clock, token: "t", users, engine: { listen } } as unknown as ApiParts)
+  const api = await createApi({
+    clock,
+    token: "t",
+    users,
+    engine: { names: new AppNames(() => true), listen },
+  } as unknown as ApiParts)
   const address = await api.listen({ host: "127.0.0.1", port: 0 })
   const response = await fetch(`${address}/v1/events`, { headers: { authorization: "Bearer imm_ci" } })
   const publish = await listening.promise

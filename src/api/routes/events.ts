@@ -55,7 +55,7 @@ export function eventRoutes(api: Api, parts: ApiParts): void {
         if (raw.writableLength > 1_000_000) raw.destroy()
         else
           raw.write(
-            `id: ${idOf(stored)}\nevent: ${nameOf(stored)}\ndata: ${JSON.stringify({ app: stored.stream, ...entryOf(stored) })}\n\n`,
+            `id: ${idOf(stored)}\nevent: ${nameOf(stored)}\ndata: ${JSON.stringify({ app: parts.engine.names.present(stored.stream), ...entryOf(stored) })}\n\n`,
           )
       }
       // New events wait while past ones are read, so that none is skipped in between.

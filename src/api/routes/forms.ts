@@ -29,7 +29,7 @@ export function formRoute(api: Api, parts: ApiParts): void {
         : fields.rollout
           ? `/r/${Number(fields.rollout)}`
           : ""
-      return reply.redirect(`/a/${app}${page}`, 303)
+      return reply.redirect(`/a/${parts.engine.names.present(app)}${page}`, 303)
     },
   )
 }

@@ -1,5 +1,5 @@
 import { maxima } from "../../core/model/maxima.ts"
-import type { Application } from "../../core/state/application.ts"
+import { type Application, configPathOf } from "../../core/state/application.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
 import { policyReader } from "../../engine/read-policy-of.ts"
 import type { GitHost, GitHostEvent } from "../../ports/git-host.ts"
@@ -74,9 +74,9 @@ async function comment(
   const { source } = app
   if (into !== source.branch) return
   const signal = AbortSignal.timeout(patience)
-  const path = source.folder === undefined ? "immunity.yaml" : `${source.folder}/immunity.yaml`
+  const path = configPathOf(source)
   const file = await gitHost.file(path, head, signal)
-  const read = (await policyReader(parts, app.app, source))(file)
+  const read = (await policyReader({ ...parts, namesOf: parts.engine.names.of }, app.app, source))(file)
   const present = newestRelease(app)?.policy
   const found =
     "problems" in read ? read.problems.map(code) : present ? lostProtection(present, read.policy) : []

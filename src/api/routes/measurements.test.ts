@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest"
 import type { MetricPolicy } from "../../core/model/policy.ts"
+import { AppNames } from "../../engine/app-names.ts"
 import type { Inbox, Pushed } from "../../ports/inbox.ts"
 import { atProd3 } from "../../testing/core-scenarios.ts"
 import { papiPolicy } from "../../testing/core-world.ts"
@@ -115,7 +116,7 @@ describe("POST /v1/apps/:app/measurements", () => {
         return { kept: pushed.length }
       },
     }
-    const engine = { state: () => world.state, follows: () => false }
+    const engine = { names: new AppNames(() => true), state: () => world.state, follows: () => false }
     const clock = { now: () => now }
     const api = await createApi({ token, inbox, engine, clock, ...parts } as unknown as ApiParts)
     const response = await api.inject({
@@ -166,7 +167,11 @@ describe("POST /v1/apps/:app/measurements", () => {
       status: 429,
       type: problems,
     })
-    const engine = { state: () => world.state, follows: () => true } as unknown as ApiParts["engine"]
+    const engine = {
+      names: new AppNames(() => true),
+      state: () => world.state,
+      follows: () => true,
+    } as unknown as ApiParts["engine"]
     expect(await post(body, token, { engine })).toMatchObject({
       status: 503,
       said: { code: "not-leader" },

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest"
 import type { MetricPolicy } from "../../core/model/policy.ts"
+import { AppNames } from "../../engine/app-names.ts"
 import type { ReadPolicy } from "../../engine/dependencies.ts"
 import { type MetricsSource, NoData } from "../../ports/metrics.ts"
 import { atProd3 } from "../../testing/core-scenarios.ts"
@@ -51,7 +52,7 @@ async function post(body: object, given = token, follows = false) {
     metricsSources: () => ({ scrape }),
     policies: { get: async () => undefined },
     agents: new Map(),
-    engine: { state: () => world.state, follows: () => follows },
+    engine: { names: new AppNames(() => true), state: () => world.state, follows: () => follows },
     clock: { now: () => 1_000_000, sleep: async () => undefined },
   }
   const api = await createApi(parts as unknown as ApiParts)

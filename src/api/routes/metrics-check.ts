@@ -40,8 +40,12 @@ function newestOf(state: Application): CheckRequest {
   )
 }
 
-async function given({ policies, readPolicy }: ApiParts, app: string, yaml: string): Promise<CheckRequest> {
-  const read = readPolicy(yaml, await policies.get(app), app)
+async function given(
+  { engine, policies, readPolicy }: ApiParts,
+  app: string,
+  yaml: string,
+): Promise<CheckRequest> {
+  const read = readPolicy(yaml, await policies.get(app), engine.names.of(app))
   if ("policy" in read) return read
   throw new ApiError("bad-request", read.problems.join("\n"))
 }

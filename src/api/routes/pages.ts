@@ -84,7 +84,7 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
       readChanges(state, rollout),
       readExploration(parts, state, rollout),
     ])
-    const url = `${parts.publicUrl?.() ?? ""}/a/${app}/r/${rollout.number}`
+    const url = `${parts.publicUrl?.() ?? ""}/a/${view.app}/r/${rollout.number}`
     return {
       app: current,
       rollout: view,
@@ -100,7 +100,7 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
     }
   })
   page("logs", "/a/:app/logs", async ({ app }, { query }) => ({
-    app,
+    app: parts.engine.names.present(app),
     logs: await readLogsView(parts, app, query),
   }))
   page("configuration", "/a/:app/configuration", async ({ app }) => ({
@@ -119,7 +119,7 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
     servers: maySee(request, parts) ? await readFleet(parts, lists) : [],
   }))
   page("replay", "/a/:app/r/:n/replay", async ({ app, n }) => ({
-    app,
+    app: parts.engine.names.present(app),
     n,
     replay: await readReplay(parts, app, Number(n)),
   }))

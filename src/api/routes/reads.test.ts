@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest"
 import type { Condition } from "../../core/conditions/condition.ts"
+import { AppNames } from "../../engine/app-names.ts"
 import { CoreWorld, papiPolicy } from "../../testing/core-world.ts"
 import { listsOf } from "../lists.ts"
 import type { ApiParts } from "../parts.ts"
@@ -17,6 +18,7 @@ function twelve() {
   )
   const opened: string[] = []
   const engine = {
+    names: new AppNames(() => true),
     apps: () => [...states.keys()],
     version: (app: string) => versions.get(app) ?? 1,
     conditions: (app: string) => problems.get(app) ?? [],

@@ -168,10 +168,12 @@ export async function listApps(
   maySee: (app: string) => boolean = () => true,
 ): Promise<AppList> {
   const found = (await lists.all())
-    .filter(({ app, value }) => app.includes(q) && !value.gone && maySee(app))
+    .filter(
+      ({ app, value }) => engine.names.of(app).some((name) => name.includes(q)) && !value.gone && maySee(app),
+    )
     .map(({ app, value }) => {
       const tone = listedTone({ engine, clock }, app, value)
-      return { place: `${toneOrder[tone]}${app}`, tone, app }
+      return { place: `${toneOrder[tone]}${engine.names.present(app)}`, tone, app }
     })
   found.sort((a, b) => (a.place < b.place ? -1 : 1))
   const first = after === undefined ? 0 : found.findIndex(({ place }) => place > after)

@@ -3,7 +3,7 @@ import type { FastifyRequest } from "fastify"
 import { settingsProblem } from "../../core/external/settings.ts"
 import type { Command } from "../../core/state/input.ts"
 import { configPurpose } from "../../ports/sealer.ts"
-import { actorOf } from "../access.ts"
+import { actorOf, permit } from "../access.ts"
 import { checkClaimedNames } from "../claimed-names.ts"
 import type { Definition, PathParameters } from "../contract/definition.ts"
 import type { Done } from "../contract/fields.ts"
@@ -40,6 +40,9 @@ export async function submit(
   // Checked here too, because the engine would list a new application even if it refused the command.
   const problem = command.type === "protect" && settingsProblem(command.protection.settings)
   if (problem) throw new ApiError("bad-request", problem)
+  if (command.type === "deploy" && command.skipChecks) permit(request, parts, "administer", app)
+  // Names belong to the whole server.
+  if (command.type === "rename-app") permit(request, parts, "administer", undefined)
   await checkClaimedNames(parts, request, app, command)
   const match = request.headers["if-match"]
   if (match !== undefined && match !== `"${parts.engine.version(app)}"`) {

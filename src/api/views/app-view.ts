@@ -1,15 +1,19 @@
 import { type Condition, isProblem, labelOf, ofKind } from "../../core/conditions/condition.ts"
 import { nextDrillAt } from "../../core/drills/drill.ts"
 import { keptUntil } from "../../core/instances/kept-pools.ts"
+import { describeChecks, hasFailed } from "../../core/model/commit-checks.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import type { Instant } from "../../core/model/time.ts"
+import { skipReasons } from "../../core/operations/follow-source.ts"
 import { whyBehind } from "../../core/operations/stale-journal.ts"
 import { treatmentOf } from "../../core/rollout/treatment.ts"
 import type { Application, Commit, Region } from "../../core/state/application.ts"
+import { nameOf } from "../../core/state/names.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
 import { webInstances } from "../../core/state/places.ts"
 import { addressesOf } from "../../core/state/region-addresses.ts"
+import { unpassedChecks } from "../../core/state/required-checks.ts"
 import { terminal } from "../../core/state/rollout.ts"
 import { blockOf, releaseOf } from "../../core/state/soundness.ts"
 import { crashLoopOf, webSize } from "../../core/status/crash-loops.ts"
@@ -46,6 +50,9 @@ export function appView(
     version,
     source: app.source.url,
     branch: app.source.branch,
+    folder: app.source.folder,
+    checks: app.source.checks && [...app.source.checks],
+    names: app.names && [...app.names],
     ...(app.external && { external: externalView(app, app.external, at) }),
     preview: app.source.preview && { of: app.source.preview.of, until: app.source.preview.until },
     paused: pausedBecause(app),
@@ -76,7 +83,7 @@ export function appView(
 }
 
 export const appSummary = (app: Application, conditions: readonly Condition[], at: Instant): AppSummary => ({
-  app: app.app,
+  app: nameOf(app),
   ...statusView({ app, conditions, at }),
   pipeline: [...pipelineView(app, conditions)],
 })
@@ -170,18 +177,25 @@ function blockedIn(app: Application, id: string): string | undefined {
   return release?.withdrawn ? "its commit was withdrawn" : release && blockOf(app, release)?.because
 }
 
-const waitingFor = ({ state }: Commit): string =>
-  state.name === "waiting" && state.policy.build.by === "ci" && state.image === undefined
+function whyNotBuilt(app: Application, commit: Commit): string {
+  const { state } = commit
+  if (state.name === "skipped") return skipReasons[state.cause]
+  if (state.name !== "waiting") return ""
+  const unpassed = unpassedChecks(app, commit)
+  if (unpassed.length > 0) return `waiting for its required checks: ${describeChecks(unpassed)}`
+  return state.policy.build.by === "ci" && state.image === undefined
     ? "waiting for CI to supply the image with immunity release"
     : ""
+}
 
 function commitView(app: Application, commit: Commit): CommitView {
   const { state } = commit
   const release = releaseOf(app, commit.id)
   const blocked = commit.withdrawn
-    ? `removed from ${app.source.branch} by a force push`
+    ? `no longer on ${app.source.branch}`
     : release && blockOf(app, release)?.because
-  const bad = state.name === "failed" || state.name === "refused"
+  const bad =
+    state.name === "failed" || state.name === "refused" || unpassedChecks(app, commit).some(hasFailed)
   const tone: Tone = bad ? "bad" : state.name === "built" ? "ok" : state.name === "building" ? "busy" : "none"
   return {
     commit: shortCommit(commit.id),
@@ -197,7 +211,7 @@ function commitView(app: Application, commit: Commit): CommitView {
           ? state.problems.join("\n")
           : state.name === "superseded"
             ? `superseded by the newer commit ${shortCommit(state.by)}`
-            : (blocked ?? waitingFor(commit)),
+            : (blocked ?? whyNotBuilt(app, commit)),
     job: state.name === "building" || state.name === "failed" ? state.job : undefined,
   }
 }

@@ -133,7 +133,7 @@ const states: readonly State[] = [
   ["a halt", taken(false), /Locked: .*odd numbers/],
   ["a halt that was looked at", evaluated(taken(false)), /halted by Mira/],
   ["a blocked commit", unlocked(taken(true)), /b200000 .*is quarantined: rolled back in prod3/],
-  ["a withdrawn commit", withdrawnFromProduction(), /a force push removed it/],
+  ["a withdrawn commit", withdrawnFromProduction(), /after a force push/],
   ["a region that left the file", withoutProd4(), /prod4 was removed from immunity\.yaml/],
   ["a paused application", paused(), /Paused by Mira: the database moves/],
   ["users who meet errors", atProd3().world, /prod3 .*: 20% of 500/, errors],

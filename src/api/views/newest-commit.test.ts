@@ -93,9 +93,9 @@ it("reports an unreadable repository and how to fix it", () => {
   expect(summary(world, unread)).toMatchObject({
     sentence:
       "The repository cannot be read: /srv/papo.git is no repository. Currently, nothing is in production yet.",
-    todo: "Fix this problem, or correct the URL: immunity app add URL --name papi",
+    todo: "Fix this problem, or correct the URL: immunity app source papi --url URL --reason WHY",
   })
-  expect(summary(served(), unread).todo).toMatch(/^Running instances are unaffected\. Restore access/)
+  expect(summary(served(), unread).todo).toMatch(/^Running instances are unaffected\. Deployments resume/)
 })
 
 it("reports the last region's release if there is no production region", () => {

@@ -4,6 +4,7 @@ import type { History, PastRollout } from "../../core/learning/history.ts"
 import { metricRecords } from "../../core/learning/ledger.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Application } from "../../core/state/application.ts"
+import { nameOf } from "../../core/state/names.ts"
 import type { RecordView } from "../contract/record-view.ts"
 
 const maxDecisions = 100
@@ -18,7 +19,7 @@ export function recordView(
   const { rollouts } = history
   const records = actionRecords(app, history, others)
   return {
-    app: app.app,
+    app: nameOf(app),
     metrics: metricRecords(history).map(({ proposal, ...record }) => ({
       ...record,
       ...(proposal && {

@@ -10,6 +10,7 @@ import { whyNotBisect } from "../../core/operations/bisect.ts"
 import { recoveryAdvice, whyBehind } from "../../core/operations/stale-journal.ts"
 import { awaitsApproval, explainQueueHalt, pendingCheck } from "../../core/rollout/queued-checks.ts"
 import type { Application } from "../../core/state/application.ts"
+import { nameOf } from "../../core/state/names.ts"
 import {
   type Rollout,
   requiredTime,
@@ -89,7 +90,7 @@ export function rolloutView(
     ...backOf(app, rollout, mine),
   }
   return {
-    app: app.app,
+    app: nameOf(app),
     summary: summaryOf(app, rollout, conditions),
     status: statusView({ app, conditions, at, explained: rollout.number }, rollout.number),
     figuresNote: figuresNote(rollout, conditions),

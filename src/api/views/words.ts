@@ -9,12 +9,21 @@ import { holdName } from "../../core/status/rollout-state.ts"
 import { causeLabels, experimentLabels } from "../../core/status/suspicions.ts"
 import { percent } from "../../core/status/text.ts"
 import { describeServiceEvent } from "./services.ts"
+import { describeSource } from "./source.ts"
 
 /** An event as a line of a timeline. */
 export function titleOf(event: Event): string {
   switch (event.type) {
     case "app-added":
       return `Application added from ${event.source.url}`
+    case "app-renamed":
+      return `Renamed to ${event.name}`
+    case "source-changed":
+      return `Source changed to ${describeSource(event.source)}`
+    case "source-read":
+      return "The new source was read"
+    case "checks-reported":
+      return `Required checks of ${shortCommit(event.commit)} reported`
     case "app-protected":
     case "analysis-started":
     case "analysis-progressed":

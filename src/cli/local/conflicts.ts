@@ -7,14 +7,14 @@ import type { Policy } from "../../core/model/policy.ts"
  * names.
  */
 export function conflictsWith(policy: Policy, apps: readonly AppView[]): readonly string[] {
-  const own = apps.find(({ app }) => app === policy.app)
+  const own = apps.find(({ app, names = [app] }) => names.includes(policy.app))
   const left = (own?.regions ?? []).filter(
     ({ name }) => !policy.regions.some((region) => region.name === name),
   )
   const taken = policy.regions.flatMap(({ name, listen }) =>
     apps.flatMap(({ app, regions }) =>
       regions.flatMap((other) =>
-        app !== policy.app && other.listen === listen && !listen.endsWith(":0")
+        app !== own?.app && other.listen === listen && !listen.endsWith(":0")
           ? [
               `${name} listens on ${listen}, which ${other.name} of ${app} already uses; choose another address`,
             ]
@@ -26,7 +26,7 @@ export function conflictsWith(policy: Policy, apps: readonly AppView[]): readonl
     apps.flatMap(({ app, regions }) =>
       regions.flatMap((other) =>
         namesOf(names)
-          .filter((host) => app !== policy.app && namesOf(other).includes(host))
+          .filter((host) => app !== own?.app && namesOf(other).includes(host))
           .map(
             (host) =>
               `${name} has the host ${host}, which ${other.name} of ${app} already uses; choose another host`,

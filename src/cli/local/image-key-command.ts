@@ -11,6 +11,7 @@ export function addImageKeyCommand(program: Command): void {
   ).action(async (app: string, { dir }: { dir: string }) => {
     const { imageKey } = await import("../../api/access.ts")
     const { foldersIn, tokenIn } = await import("../../installation/folders.ts")
-    process.stdout.write(`${imageKey(tokenIn(foldersIn(dir)), app)}\n`)
+    const { identifyApp } = await import("../../installation/app-names.ts")
+    process.stdout.write(`${imageKey(tokenIn(foldersIn(dir)), identifyApp(dir, app))}\n`)
   })
 }

@@ -3,7 +3,7 @@ import type { AppView, RolloutView } from "../../api/contract/views.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print } from "../../lib/terminal.ts"
 import { consent } from "../consent.ts"
-import { addApp, pinPolicy } from "./add-app.ts"
+import { addApp, changeSource, pinPolicy } from "./add-app.ts"
 import { type CommandName, commands } from "./command-table.ts"
 import { restore } from "./config.ts"
 import { declare, type Own, type Run, send } from "./declared.ts"
@@ -31,6 +31,7 @@ import { client, split } from "./target.ts"
 /** Commands that read the state before sending, or wait for the result. */
 const own: Partial<Readonly<Record<CommandName, Run>>> = {
   "add-app": addApp,
+  "change-source": changeSource,
   preview,
   "remove-app": remove,
   "pin-policy": pinPolicy,
@@ -123,7 +124,7 @@ async function newestAttempt(options: ActionOptions, view: RolloutView): Promise
 async function deploy(
   app: string,
   commit: string | undefined,
-  options: ActionOptions & { readonly hotfix?: boolean },
+  options: ActionOptions & { readonly hotfix?: boolean; readonly skipChecks?: boolean },
 ): Promise<void> {
   const limit = timeoutOf(options.timeout)
   const view = await client(options).get<AppView>(`/v1/apps/${app}`)
@@ -132,7 +133,7 @@ async function deploy(
       ?.commit ??
     commit ??
     "the newest commit"
-  const { hotfix = false, reason } = options
+  const { hotfix = false, skipChecks, reason } = options
   // For a hotfix, the server first reads the repository, which may have a newer commit.
   const name = hotfix && commit === undefined ? "the newest commit" : nameIn(view)
   const regions = view.regions.map((region) => region.name).join(" → ") || "the regions in its immunity.yaml"
@@ -142,11 +143,16 @@ async function deploy(
           "rollouts in progress are cancelled first; a release with no way back serves until the hotfix replaces it",
         ]
       : []),
+    ...(view.checks
+      ? [
+          `${skipChecks ? "it does not wait" : "unless it is built already, it waits"} for the required checks: ${view.checks.join(", ")}`,
+        ]
+      : []),
     `${name} is built if necessary and promoted through ${regions}, with the current configuration`,
   ])
-  const done = await send(options, "deploy", { app, commit, reason, hotfix })
+  const done = await send(options, "deploy", { app, commit, reason, hotfix, skipChecks })
   if (options.detach) return print(options, done, () => line("accepted"))
-  const isFetched = hotfix || commit !== undefined
+  const isFetched = hotfix || commit !== undefined || view.checks !== undefined
   const chosen = isFetched ? nameIn(await client(options).get<AppView>(`/v1/apps/${app}`)) : name
   await followCommit(options, app, chosen, limit, view)
 }

@@ -35,8 +35,10 @@ function declareAs(usage: string, program: Command, name: CommandName, { run, pr
   const command = base(parent, verb + places, definition.summary, { hidden: usage === cli?.formerUsage })
   const taken = new Set(command.registeredArguments.map((argument) => argument.name()))
   const options = optionsOf(definition).filter(({ field }) => !taken.has(field))
-  for (const { flag, help, required, fallback } of options) {
-    if (required && fallback === undefined) command.requiredOption(flag, help)
+  for (const { flag, help, required, fallback, isList } of options) {
+    if (isList)
+      command.option(flag, help, (value: string, before: readonly string[] = []) => [...before, value])
+    else if (required && fallback === undefined) command.requiredOption(flag, help)
     else command.option(flag, help, fallback)
   }
   if ("reason" in definition.body.properties) command.option("--yes", "do not ask for confirmation")
@@ -77,6 +79,8 @@ type Option = {
   readonly help: string
   readonly required: boolean
   readonly fallback: string | undefined
+  /** The option may be repeated. */
+  readonly isList: boolean
   /** The most minutes that a duration may have. */
   readonly maximum: number
 }
@@ -91,7 +95,15 @@ function optionsOf({ path, body, cli }: Definition): readonly Option[] {
     const [flag = type === "boolean" ? `--${field}` : `--${field} <${title}>`, help = description] =
       cli?.options?.[field] ?? []
     const required = path.includes(`{${field}}`) || (body.required ?? []).includes(field)
-    return { field, flag, help, required, fallback: cli?.defaults?.[field], maximum }
+    return {
+      field,
+      flag,
+      help,
+      required,
+      fallback: cli?.defaults?.[field],
+      isList: type === "array" && cli?.options?.[field] !== undefined,
+      maximum,
+    }
   })
 }
 

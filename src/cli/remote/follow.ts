@@ -86,6 +86,8 @@ export async function followCommit(
   await until(limit, `${app} ${commit}`, async () => {
     view = await client(options).get<AppView>(`/v1/apps/${app}`)
     const mine = view.rollouts.filter(isOwn)
+    const { state, detail } = view.commits.find((known) => known.commit === commit) ?? {}
+    if (state === "waiting" && detail) report(options, commit, { phase: detail, sentence: `is ${detail}` })
     for (const rollout of mine) report(options, `${app}#${rollout.number}`, rollout)
     const found = endOfCommit(view, commit, mine)
     if (found !== undefined) code = found
@@ -102,8 +104,8 @@ export async function followCommit(
 }
 
 function endOfCommit(view: AppView, commit: string, rollouts: readonly RolloutSummary[]): number | undefined {
-  const state = view.commits.find((known) => known.commit === commit)?.state
-  if (state === "failed" || state === "refused") return exit.badEnd
+  const { state, tone } = view.commits.find((known) => known.commit === commit) ?? {}
+  if (state === "failed" || state === "refused" || (state === "waiting" && tone === "bad")) return exit.badEnd
   if (state === "superseded") return exit.undecided
   // An application has no regions before its first build.
   const { regions } = view
@@ -172,7 +174,11 @@ function ended({ phase, asks }: RolloutSummary, requested: string): number | und
 const lastReported = new Map<string, string>()
 
 /** Prints one timestamped line per change; to stderr if the output is JSON. */
-function report(options: Common, name: string, { phase, sentence }: RolloutSummary): void {
+function report(
+  options: Common,
+  name: string,
+  { phase, sentence }: { readonly phase: string; readonly sentence: string },
+): void {
   if (lastReported.get(name) === phase) return
   lastReported.set(name, phase)
   const text = `${new Date().toISOString()} ${name} ${sentence}`

@@ -24,7 +24,7 @@ export async function remove(
   let gone = false
   await until(limit, `the removal of ${app}`, async () => {
     const apps = await client(options).get<readonly AppSummary[]>(`/v1/apps?q=${app}`)
-    gone = !apps.some((known) => known.app === app)
+    gone = !apps.some((known) => known.app === view.app)
     return gone
   })
   print(options, { ...done, app, gone }, () => {

@@ -11,7 +11,7 @@ export function added({ removed: _, ...app }: Application, source: Source): Appl
 
 /** Clears everything that would start or keep instances; the data for ending them stays. */
 export function removed(app: Application, by: Removed): Application {
-  const { override: _, external: _external, ...others } = app
+  const { override: _, external: _external, formerSource: _former, ...others } = app
   const { source, commits, paused, locks, quarantine } = emptyApplication(app.app)
   return {
     ...others,
@@ -35,6 +35,7 @@ export const cleared = (app: Application, at: Instant): Application => ({
 /** Counters and numbers that must never be used twice, also by a later application of the same name. */
 const remainsOf = (app: Application): Application => ({
   ...emptyApplication(app.app),
+  ...(app.names && { names: app.names }),
   buildAttempts: app.buildAttempts,
   configuration: { ...noConfiguration, version: app.configuration.version },
   nextRollout: app.nextRollout,

@@ -17,6 +17,9 @@ export const maxima = {
   reason: 2_000,
   maintenancePage: 65_536,
   applications: 100_000,
+  /** Names that an application has had, and checks that it requires. */
+  names: 20,
+  checks: 20,
   /** Locks that an application holds at a time. */
   locks: 1_000,
   /** Keys per command, keys per application, and total characters of their values. */

@@ -1,5 +1,6 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
+import { describeChecks, hasFailed } from "../model/commit-checks.ts"
 import { builtRelease } from "../model/configuration.ts"
 import { type ReleaseId, shortCommit } from "../model/ids.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
@@ -10,8 +11,10 @@ import { cannotRollBack } from "../rollout/hold.ts"
 import { closeOlderPools } from "../rollout/reachable-pools.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
 import { keepAsStopgap, supersede } from "../rollout/supersede.ts"
-import type { Commit, Release } from "../state/application.ts"
+import type { Application, Commit, Release } from "../state/application.ts"
+import type { Command } from "../state/input.ts"
 import { stableIn } from "../state/places.ts"
+import { unpassedChecks } from "../state/required-checks.ts"
 import { type Rollout, underway } from "../state/rollout.ts"
 import { blockOf, newestCommit, releaseOf } from "../state/soundness.ts"
 import { queue } from "./promotion.ts"
@@ -19,9 +22,7 @@ import { rollback } from "./rollout-commands.ts"
 
 export function deploy(
   draft: Draft,
-  wanted: string | undefined,
-  reason: string,
-  hotfix: boolean,
+  { commit: wanted, reason, hotfix = false, skipChecks = false }: Extract<Command, { type: "deploy" }>,
 ): Refusal | undefined {
   const { state } = draft
   const commit =
@@ -36,7 +37,7 @@ export function deploy(
   if (commit.withdrawn)
     return refuse(
       "not-allowed",
-      `a force push removed ${shortCommit(commit.id)} from ${state.source.branch}; push it again first`,
+      `${shortCommit(commit.id)} is no longer on ${state.source.branch}, after a force push or a change of the source; push it again first`,
     )
   const release = releaseOf(state, commit.id)
   const blockedRelease = release ? blockOf(state, release) : state.quarantine[builtRelease(commit.id)]
@@ -51,8 +52,13 @@ export function deploy(
     return refuse("wrong-phase", `the commit's immunity.yaml is invalid: ${commit.state.problems[0] ?? ""}`)
   const gone = commit.state.name === "built" && release && artifactGone(state, release)
   if (gone) return refuse("not-allowed", gone)
-  if (hotfix && reason.trim() === "")
-    return refuse("reason-missing", "a hotfix needs a reason for the audit log: add --reason")
+  if ((hotfix || skipChecks) && reason.trim() === "")
+    return refuse(
+      "reason-missing",
+      `${hotfix ? "a hotfix" : "skipping checks"} needs a reason for the audit log: add --reason`,
+    )
+  const unchecked = skipChecks ? undefined : refusalByChecks(state, commit, hotfix)
+  if (unchecked) return unchecked
   // A hotfix may close a security hole, which an old tab must not get around.
   if (hotfix) closeOlderPools(draft, [commit.id], reason)
   if (commit.state.name === "built")
@@ -64,14 +70,30 @@ export function deploy(
   if (hotfix) cancelOlderBuild(draft, commit)
   if (commit.state.name === "building")
     return hotfix ? undefined : refuse("wrong-phase", "the commit is already being built")
-  if (commit.state.policy.build.by === "ci")
+  const image = skipChecks && commit.state.name === "waiting" ? commit.state.image : undefined
+  if (commit.state.policy.build.by === "ci" && image === undefined)
     return refuse(
       "wrong-phase",
       `${shortCommit(commit.id)} is built by CI; supply its image with immunity release`,
     )
   const barrier = dataBarrier(state, builtRelease(commit.id), state.regions, draft.at)
-  if (!barrier) draft.add({ type: "commit-chosen", commit: commit.id }, "selected by an operator")
-  return barrier
+  if (barrier) return barrier
+  const chosen = { type: "commit-chosen", commit: commit.id, ...(image && { image }) } as const
+  if (skipChecks)
+    draft.add({ ...chosen, skipsChecks: true }, `selected without its required checks: ${reason}`)
+  else draft.add(chosen, "selected by an operator")
+  return undefined
+}
+
+/** A commit whose checks may still pass waits for them. A hotfix does not, because it cancels other rollouts at once. */
+function refusalByChecks(app: Application, commit: Commit, hotfix: boolean): Refusal | undefined {
+  const unpassed = unpassedChecks(app, commit)
+  if (!unpassed.some((result) => hotfix || hasFailed(result))) return undefined
+  const name = shortCommit(commit.id)
+  return refuse(
+    "wrong-phase",
+    `${name} has not passed its required checks: ${describeChecks(unpassed)}. Retry when they have passed, or as an administrator run: immunity deploy ${app.app} ${name}${hotfix ? " --hotfix" : ""} --skip-checks --reason WHY`,
+  )
 }
 
 /** Promotes an existing artifact through every region, with the current configuration. */

@@ -17,6 +17,7 @@ import type { Application, Commit, Region, Release } from "../state/application.
 import { headRelease, newestRelease } from "../state/newest-release.ts"
 import { activeIn, keepsCommit, servedIn, stableIn } from "../state/places.ts"
 import { inheritedScale } from "../state/process-types.ts"
+import { unpassedChecks } from "../state/required-checks.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { hasStopped, isSound } from "../state/soundness.ts"
 import { type ConfigurationFirst, configurationFirst, hasGivenWay } from "./configuration-first.ts"
@@ -24,7 +25,8 @@ import { type ConfigurationFirst, configurationFirst, hasGivenWay } from "./conf
 /** Builds the newest waiting commit and supersedes the others; one build at a time, one per commit. */
 export function chooseCommit(draft: Draft): void {
   const waiting = draft.state.commits.filter(({ state, withdrawn }) => state.name === "waiting" && !withdrawn)
-  const newest = waiting.findLast(canBeBuilt)
+  const checked = waiting.filter((commit) => unpassedChecks(draft.state, commit).length === 0)
+  const newest = checked.findLast(canBeBuilt)
   if (!newest || blockerOf(draft, "build")) return
   for (const commit of waiting.slice(0, waiting.indexOf(newest))) {
     draft.conclude(

@@ -54,6 +54,6 @@ it("a withdrawn commit cannot be deployed", () => {
   const commit = world.push("b2", papiPolicy())
   rewritten(world, "f".repeat(40), [commit])
   expect(world.dispatch({ type: "deploy", commit, reason: "all the same" }).refused?.message).toMatch(
-    /a force push removed b200000 from .*; push it again first/,
+    /b200000 is no longer on .*; push it again first/,
   )
 })

@@ -1,3 +1,4 @@
+import type { CheckReport } from "../model/commit-checks.ts"
 import type { Configuration, RoutePassword } from "../model/configuration.ts"
 import type { Spent } from "../model/false-alarms.ts"
 import type {
@@ -27,8 +28,13 @@ import type { RegionService } from "./services.ts"
 
 /** The decided state of one application, folded from its journal stream. */
 export type Application = {
+  /** Its first name, which identifies it for ever: in the journal, on servers, in backups and in roles. */
   readonly app: AppName
+  /** Set once it was renamed: all its names, from the first one to the present one, which may be the first again. */
+  readonly names?: readonly AppName[] | undefined
   readonly source: Source
+  /** Set from a change of the source until the new one has been read. */
+  readonly formerSource?: Source | undefined
   /** Set if another system deploys the application, which then has no source or regions. */
   readonly external?: External | undefined
   readonly paused: { readonly by: string; readonly reason: string; readonly at: Instant } | undefined
@@ -146,6 +152,8 @@ export type Source = {
   /** The application's folder in the repository; absent: the whole repository. */
   readonly folder?: string | undefined
   readonly preview?: Preview | undefined
+  /** The checks of the Git host that a commit must pass before it is built. */
+  readonly checks?: readonly string[] | undefined
 }
 
 /** The application shows a branch of another one, and is removed at its end. */
@@ -156,8 +164,12 @@ export type Preview = {
   readonly password?: RoutePassword | undefined
 }
 
+/** Whether both provide the same commits and files. */
 export const sameSource = (a: Source, b: Source): boolean =>
   a.url === b.url && a.branch === b.branch && (a.folder ?? "") === (b.folder ?? "")
+
+export const configPathOf = ({ folder }: Source): string =>
+  folder ? `${folder}/immunity.yaml` : "immunity.yaml"
 
 /** Tests the commits of a failed release individually, without live traffic. */
 export type Bisection = {
@@ -194,7 +206,19 @@ export type Commit = {
 }
 
 export type CommitState =
-  | { readonly name: "waiting"; readonly policy: Policy; readonly image?: string | undefined }
+  | {
+      readonly name: "waiting"
+      readonly policy: Policy
+      readonly image?: string | undefined
+      /** The Git host's latest report, if the source requires checks. */
+      readonly checks?: CheckReport | undefined
+      /** When that report was stored, or else when an operator chose the commit. */
+      readonly since?: Instant | undefined
+      /** An administrator deploys it without its checks. */
+      readonly skipsChecks?: true | undefined
+    }
+  /** It is deployed only on request, or as part of a later commit. */
+  | { readonly name: "skipped"; readonly policy: Policy; readonly cause: SkipCause }
   | {
       readonly name: "building"
       readonly policy: Policy
@@ -218,8 +242,20 @@ export type CommitState =
       readonly attempt: number
     }
   /** Its immunity.yaml is not valid; the running release stays. */
-  | { readonly name: "refused"; readonly problems: readonly string[] }
+  | ({ readonly name: "refused" } & Rejection)
   | { readonly name: "superseded"; readonly policy: Policy; readonly by: CommitId }
+
+/** `message`: its message asks for that. `other-history`: it is from a new source that lacks the live commit. */
+export type SkipCause = "message" | "other-history"
+
+/** Why a commit has no policy. */
+export type Rejection = {
+  /** Ready to print. */
+  readonly problems: readonly string[]
+  /** The application that its immunity.yaml names, if that is another one. */
+  readonly meantFor?: AppName | undefined
+  readonly lacksFile?: true | undefined
+}
 
 /** An artifact with its configuration and policy: the unit that is rolled out from region to region. */
 export type Release = {

@@ -1,3 +1,4 @@
+import type { CheckReport } from "../model/commit-checks.ts"
 import type { ConfigChange } from "../model/configuration.ts"
 import type {
   AppName,
@@ -17,7 +18,15 @@ import type { EarnedAction, HookStage, Policy, Strategy } from "../model/policy.
 import type { Bound } from "../model/proof.ts"
 import type { RunResult } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
-import type { DrillResult, Lock, Restore, RunSpec, Source } from "../state/application.ts"
+import type {
+  DrillResult,
+  Lock,
+  Rejection,
+  Restore,
+  RunSpec,
+  SkipCause,
+  Source,
+} from "../state/application.ts"
 import type { AlertEvent } from "./alerts.ts"
 import type { ExternalEvent } from "./external.ts"
 import type { SnapshotRestoreEvent } from "./migration-trial.ts"
@@ -62,6 +71,10 @@ export type Event =
   | SnapshotRestoreEvent
   | ServiceEvent
   | { readonly type: "app-added"; readonly source: Source }
+  | { readonly type: "app-renamed"; readonly name: AppName }
+  | { readonly type: "source-changed"; readonly source: Source }
+  /** The commits of the new source have been compared with the known ones. */
+  | { readonly type: "source-read" }
   /** Its routes are removed and its instances ended; the journal stays. */
   | { readonly type: "app-removed"; readonly reason: string }
   /** Its last instance has ended, so the name is free. */
@@ -99,25 +112,27 @@ export type Event =
       readonly irreversible: boolean
       readonly dependencies?: true | undefined
       readonly migrations?: Migrations | undefined
+      readonly skipped?: SkipCause | undefined
       readonly policy: Policy
     }
-  | {
+  | { readonly type: "checks-reported"; readonly commit: CommitId; readonly report: CheckReport }
+  | ({
       readonly type: "commit-refused"
       readonly commit: CommitId
       readonly subject: string
       readonly author: string
       readonly email: string
       readonly committedAt: Instant
-      readonly problems: readonly string[]
       /** The paths that it changes. */
       readonly changed?: readonly string[] | undefined
-    }
+    } & Rejection)
   | { readonly type: "commit-superseded"; readonly commit: CommitId; readonly supersededBy: CommitId }
   | {
       readonly type: "commit-chosen"
       readonly commit: CommitId
       /** The address of the image that CI built from it. */
       readonly image?: string | undefined
+      readonly skipsChecks?: true | undefined
     }
   /** The branch was rewritten to this head and no longer has these commits. */
   | { readonly type: "commits-withdrawn"; readonly commits: readonly CommitId[]; readonly head: CommitId }

@@ -1,4 +1,5 @@
 import type { CertificateProblem } from "../model/certificate-problem.ts"
+import type { CheckReport } from "../model/commit-checks.ts"
 import type { ConfigChange } from "../model/configuration.ts"
 import type { ExplorationSummary } from "../model/exploration.ts"
 import type { Gap, Hint } from "../model/finding.ts"
@@ -24,7 +25,7 @@ import type { Assessment } from "../model/symptom.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { UsageAssessment } from "../model/usage.ts"
 import type { Verdict } from "../model/verdict.ts"
-import type { Source } from "../state/application.ts"
+import type { Rejection, Source } from "../state/application.ts"
 import type { Difference, Exit } from "../state/events.ts"
 import type { AlertChange } from "./alerts.ts"
 import type { ExternalCommand, ExternalFact } from "./external.ts"
@@ -33,10 +34,15 @@ import type { Stage } from "./rollout.ts"
 /** The author of an input: a user's name, or `immunity` for the system. */
 export type Actor = string
 
+export type SourceChange = Partial<Omit<Source, "preview">>
+
 /** An operator's command. */
 export type Command =
   | ExternalCommand
   | { readonly type: "add-app"; readonly source: Source }
+  | { readonly type: "rename-app"; readonly name: AppName; readonly reason: string }
+  /** Absent fields keep their values. An empty `folder` is the whole repository. */
+  | ({ readonly type: "change-source"; readonly reason: string } & SourceChange)
   | { readonly type: "remove-app"; readonly reason: string }
   /** Only for a region that immunity.yaml no longer names. */
   | {
@@ -52,6 +58,7 @@ export type Command =
       readonly commit: CommitId | undefined
       readonly reason: string
       readonly hotfix?: boolean
+      readonly skipChecks?: boolean
     }
   /** Releases a commit with the image that CI built from it. */
   | {
@@ -181,7 +188,17 @@ export type Fact =
       readonly committedAt: Instant
       /** The paths that it changes. */
       readonly changed: readonly string[]
-      readonly config: { readonly policy: Policy } | { readonly problems: readonly string[] }
+      /** Its message asks not to deploy it. */
+      readonly skips?: true | undefined
+      readonly config: { readonly policy: Policy } | Rejection
+    }
+  /** The first poll after a change of the source has reported everything. */
+  | { readonly type: "source-read"; readonly source: Source }
+  | {
+      readonly type: "checks-reported"
+      readonly source: Source
+      readonly commit: CommitId
+      readonly report: CheckReport
     }
   /** The branch was rewritten: known commits are gone from it, or back on it. */
   | {

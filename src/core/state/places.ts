@@ -1,5 +1,5 @@
 import { commitOf } from "../model/configuration.ts"
-import type { RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
+import type { CommitId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { RegionPolicy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Group, Instance, Region, Release } from "../state/application.ts"
@@ -99,3 +99,11 @@ export const awaitsReleaseCommand = (
   policy.releaseCommand !== undefined &&
   purpose === "deploy" &&
   !app.releases[release]?.migratedIn?.includes(region)
+
+/** The commits that serve production, or any region if there is no production yet. */
+export function liveCommits(app: Application): readonly CommitId[] {
+  const commitsIn = (regions: readonly Region[]): readonly CommitId[] =>
+    regions.flatMap((region) => stableIn(app, region) ?? []).map(({ release }) => commitOf(release))
+  const inProduction = commitsIn(productionRegions(app))
+  return inProduction.length > 0 ? inProduction : commitsIn(app.regions)
+}

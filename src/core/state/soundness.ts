@@ -1,6 +1,6 @@
 import { commitOf } from "../model/configuration.ts"
 import type { CommitId, ReleaseId } from "../model/ids.ts"
-import type { Application, Quarantine, Release } from "./application.ts"
+import type { Application, Commit, Quarantine, Release } from "./application.ts"
 import { newestRelease } from "./newest-release.ts"
 import { activeIn, productionRegions, stableIn } from "./places.ts"
 import { type Rollout, terminal } from "./rollout.ts"
@@ -87,6 +87,10 @@ export const reconfigurable = (app: Application): Release | undefined =>
 export const newestCommit = ({ commits }: Pick<Application, "commits">) =>
   commits.findLast(({ withdrawn }) => !withdrawn)
 
+/** The newest commit that is meant to be deployed, so that a skipped one does not hide its failure. */
+export const newestUnskipped = ({ commits }: Pick<Application, "commits">): Commit | undefined =>
+  commits.findLast(({ withdrawn, state }) => !withdrawn && state.name !== "skipped")
+
 /** The newest release of a commit. */
 export const releaseOf = (app: Application, commit: CommitId): Release | undefined =>
   newestRelease(app, ({ id }) => commitOf(id) === commit)
@@ -94,3 +98,9 @@ export const releaseOf = (app: Application, commit: CommitId): Release | undefin
 /** Whether an operator named this very commit as a hotfix, or closed the releases before it. */
 export const isHotfix = ({ closures = [] }: Application, commit: CommitId): boolean =>
   closures.some((closure) => closure.commit === commit)
+
+/** The application was added before its immunity.yaml was committed, which is no failure. */
+export const awaitsFirstFile = ({ commits, regions }: Application): boolean =>
+  regions.length === 0 &&
+  commits.length > 0 &&
+  commits.every(({ state }) => state.name === "refused" && state.lacksFile)

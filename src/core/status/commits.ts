@@ -3,14 +3,26 @@ import { knownHooks } from "../hooks/hooks.ts"
 import { changedKeys, changesBetween, commitOf } from "../model/configuration.ts"
 import { formatDuration } from "../model/durations.ts"
 import { type RolloutNumber, shortCommit } from "../model/ids.ts"
-import type { Application, Commit, Quarantine, Release } from "../state/application.ts"
+import {
+  type Application,
+  type Commit,
+  configPathOf,
+  type Quarantine,
+  type Release,
+} from "../state/application.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { blockOf, configurationBase, newestCommit, releaseOf } from "../state/soundness.ts"
+import {
+  awaitsFirstFile,
+  blockOf,
+  configurationBase,
+  newestUnskipped,
+  releaseOf,
+} from "../state/soundness.ts"
 import { clause, type Description, fixAdvice, type Situation, stoppedRelease } from "./description.ts"
 import { inProduction } from "./text.ts"
 
-const unaffected = "Running instances are unaffected."
+export const unaffected = "Running instances are unaffected."
 
 export function building({ app, at, conditions }: Situation): Description | undefined {
   const commit = app.commits.find(({ state }) => state.name === "building")
@@ -64,8 +76,21 @@ export function blockingHook(app: Application, rollout: RolloutNumber | undefine
 }
 
 export function refused({ app }: Situation): Description | undefined {
-  const commit = newestCommit(app)
-  if (commit?.state.name !== "refused") return undefined
+  const commit = newestUnskipped(app)
+  if (commit?.state.name !== "refused" || awaitsFirstFile(app)) return undefined
+  const { meantFor, lacksFile } = commit.state
+  if (meantFor !== undefined)
+    return notDeployed(
+      app,
+      `${nameOf(commit)} has app: ${meantFor} in its immunity.yaml, but this application is named ${app.app}`,
+      `${unaffected} Change the file back, or rename the application, which keeps its data, secrets and history: immunity app rename ${app.app} ${meantFor} --reason WHY`,
+    )
+  if (lacksFile)
+    return notDeployed(
+      app,
+      `${nameOf(commit)} has no ${configPathOf(app.source)}`,
+      `${unaffected} Restore the file, or if the application has moved to another folder, run: immunity app source ${app.app} --path FOLDER --reason WHY`,
+    )
   const [first = "its immunity.yaml is invalid", ...others] = commit.state.problems
   const more = others.length > 0 ? ` (and ${others.length} more)` : ""
   return notDeployed(
@@ -76,7 +101,7 @@ export function refused({ app }: Situation): Description | undefined {
 }
 
 export function buildFailed({ app }: Situation): Description | undefined {
-  const commit = newestCommit(app)
+  const commit = newestUnskipped(app)
   if (commit?.state.name !== "failed") return undefined
   const { configuration = app.configuration.version, policy, job } = commit.state
   if (configuration < app.configuration.version && policy.build.config?.length)
@@ -93,7 +118,7 @@ export function buildFailed({ app }: Situation): Description | undefined {
 }
 
 export function inconclusive({ app }: Situation): Description | undefined {
-  const commit = newestCommit(app)
+  const commit = newestUnskipped(app)
   const rollout = commit && lastRolloutOf(app, commit)
   if (!commit || rollout?.phase.name !== "not-proven") return undefined
   const description = notDeployed(
@@ -106,7 +131,7 @@ export function inconclusive({ app }: Situation): Description | undefined {
 
 export function quarantined(situation: Situation): Description | undefined {
   const { app } = situation
-  const commit = newestCommit(app)
+  const commit = newestUnskipped(app)
   const release = commit && releaseOf(app, commit.id)
   const quarantine = release && blockOf(app, release)
   if (!commit || !release || !quarantine) return undefined
@@ -142,25 +167,15 @@ function describeQuarantine(
   ]
 }
 
-export const sourceUnreadable = ({ app, conditions }: Situation): readonly Description[] =>
-  ofKind(conditions, "source-unreadable").map((condition) => ({
-    explains: condition,
-    sentence: `The repository cannot be read: ${clause(condition.message)}. Currently, ${inProduction(app)}.`,
-    action:
-      app.commits.length > 0
-        ? `${unaffected} Restore access to the repository, and deployments resume automatically.`
-        : `Fix this problem, or correct the URL: immunity app add URL --name ${app.app}`,
-    reminder: `Also, the repository cannot be read: ${clause(condition.message)}.`,
-  }))
-
-const notDeployed = (app: Application, cause: string, action: string): Description => ({
+export const notDeployed = (app: Application, cause: string, action: string): Description => ({
   sentence: `Not deployed: ${clause(cause)}. Currently, ${inProduction(app)}.`,
   action,
   reminder: `Also, ${clause(cause)}. ${action}`,
 })
 
-const nameOf = ({ id, subject }: Commit): string =>
-  `the newest commit ${shortCommit(id)} "${shortened(subject, 60)}"`
+export const titleOf = ({ id, subject }: Commit): string => `${shortCommit(id)} "${shortened(subject, 60)}"`
+
+const nameOf = (commit: Commit): string => `the newest commit ${titleOf(commit)}`
 
 function lastRolloutOf(app: Application, commit: Commit): Rollout | undefined {
   const release = releaseOf(app, commit.id)

@@ -6,10 +6,10 @@ import { intervalCount } from "../external/settings.ts"
 import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import { leftOver } from "../operations/remove.ts"
-import type { Application, DrillResult, Region } from "../state/application.ts"
+import { type Application, configPathOf, type DrillResult, type Region } from "../state/application.ts"
 import type { ExternalAnalysis } from "../state/external.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
-import { newestCommit } from "../state/soundness.ts"
+import { awaitsFirstFile, newestCommit } from "../state/soundness.ts"
 import {
   type Description,
   type Situation,
@@ -118,7 +118,7 @@ export function withdrawnInProduction({ app, at }: Situation): Description | und
     (command) => ` Or roll it back: ${commandLine(app.app, command)}`,
   )
   return {
-    sentence: `${shortCommit(rollout.release)} is live in ${rollout.region}, but a force push removed it from ${app.source.branch}.`,
+    sentence: `${shortCommit(rollout.release)} is live in ${rollout.region}, but is no longer on ${app.source.branch}, after a force push or a change of the source.`,
     action: `Push a commit to replace it.${rollback.join("")}`,
     rollout: rollout.number,
   }
@@ -153,8 +153,15 @@ export function healthy({ app }: Situation): Description | undefined {
   return live && { sentence: `Healthy: ${inProduction(app)}.` }
 }
 
-export const noRelease = ({ app }: Situation): Description => ({
-  sentence: newestCommit(app)
-    ? `Idle: ${inProduction(app)}.`
-    : `No commit has been read from ${app.source.branch} yet; ${inProduction(app)}.`,
-})
+export function noRelease({ app }: Situation): Description {
+  if (awaitsFirstFile(app))
+    return {
+      sentence: `Waiting for ${configPathOf(app.source)}, which ${app.source.branch} does not have yet; ${inProduction(app)}.`,
+      action: "Run immunity init, then commit and push the file that it writes.",
+    }
+  return {
+    sentence: newestCommit(app)
+      ? `Idle: ${inProduction(app)}.`
+      : `No commit has been read from ${app.source.branch} yet; ${inProduction(app)}.`,
+  }
+}

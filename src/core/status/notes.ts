@@ -13,6 +13,7 @@ import { interventionNotes } from "./interventions.ts"
 import { activeRollouts } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
 import { unappliedChanges } from "./services.ts"
+import { skippedCommit } from "./source.ts"
 
 /** Matters that an operator must know of in any state, but that are not a state themselves. */
 export function notesOn(situation: Situation, headline: Description): readonly string[] {
@@ -24,6 +25,7 @@ export function notesOn(situation: Situation, headline: Description): readonly s
     ...revertedSettings(app),
     ...failedHooks(app),
     ...undeployedCommit(app),
+    ...skippedCommit(app),
     ...postponedCommit(app),
     ...idleAutoscalers(app),
     ...unappliedChanges(app),

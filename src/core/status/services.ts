@@ -4,6 +4,7 @@ import { describeService, sameDefinition, serviceId } from "../model/services.ts
 import { commandsFor, type ServiceWait, serviceWait } from "../releases/service-changes.ts"
 import { pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application, Release } from "../state/application.ts"
+import { identifierOf } from "../state/names.ts"
 import { productionRegions, servedIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { declarationIn, isInUse } from "../state/service-usage.ts"
@@ -23,7 +24,7 @@ function servicesDown(app: Application, isProduction: boolean): readonly Descrip
       report?.state === "failed" ? `is down: ${clause(report.problem ?? "it has failed")}` : "is restarting"
     return withReminder({
       sentence: `The service ${name} in ${region} ${state}.`,
-      action: `Check its log: immunity logs ${serviceId(app.app, service)}. The agent starts it whenever it has exited; if it hangs, restart it with: ${commandsFor(app, service)("apply")}`,
+      action: `Check its log: immunity logs ${serviceId(identifierOf(app), service)}. The agent starts it whenever it has exited; if it hangs, restart it with: ${commandsFor(app, service)("apply")}`,
     })
   })
 }

@@ -1,4 +1,5 @@
 import type { RolloutNumber } from "../model/ids.ts"
+import { underPresentName } from "../state/names.ts"
 import { failingBackup } from "./backups.ts"
 import * as commits from "./commits.ts"
 import {
@@ -21,6 +22,7 @@ import * as rollouts from "./rollouts.ts"
 import { failedSchedules } from "./schedules.ts"
 import { heldByService, otherServicesDown, productionServicesDown } from "./services.ts"
 import { checkingRestore, replacingData, uncertainData } from "./snapshots.ts"
+import * as source from "./source.ts"
 import { suspicions } from "./suspicions.ts"
 import * as traffic from "./traffic.ts"
 import { unkeptFiles } from "./unkept-files.ts"
@@ -79,6 +81,8 @@ const ranking: readonly Rule[] = [
   named("Stalled", "wait", commits.buildBlocked),
   named("Building", "busy", commits.building),
   named("Held", "wait", commits.heldByHook),
+  source.awaitingChecks,
+  named("Held", "wait", source.otherHistory),
   named("Refused", "wait", commits.refused, stoppedRelease),
   named("Build failed", "wait", commits.buildFailed, stoppedRelease),
   named("Inconclusive", "wait", commits.inconclusive, stoppedRelease),
@@ -86,7 +90,7 @@ const ranking: readonly Rule[] = [
   named("Schedule failed", "wait", failedSchedules, { topic: "hold" }),
   named("Data at risk", "wait", unkeptFiles),
   named("Degraded", "wait", failingProbes, "prolongs-outage"),
-  named("Degraded", "wait", commits.sourceUnreadable),
+  named("Degraded", "wait", source.sourceUnreadable),
   named("Degraded", "wait", problems.remaining),
   named("Degraded", "wait", lostWork),
   named("Degraded", "wait", traffic.isolatedErrors, "symptom"),
@@ -104,7 +108,8 @@ const ranking: readonly Rule[] = [
  * The most urgent state. For the page of the rollout `focus`, a state in which that rollout needs attention
  * comes first, unless something is failing.
  */
-export function statusOf(situation: Situation, focus?: RolloutNumber): Status {
+export function statusOf(given: Situation, focus?: RolloutNumber): Status {
+  const situation = presented(given)
   const [alone] = exclusive.flatMap((rule) => rule(situation))
   if (alone) return compose(alone, [], [])
   const states = ranking.flatMap((rule) => rule(situation))
@@ -124,10 +129,17 @@ export function statusOf(situation: Situation, focus?: RolloutNumber): Status {
 }
 
 /** Every state that applies, most urgent first; undefined if the journal does not describe what runs. */
-export const statesOf = (situation: Situation): readonly State[] | undefined =>
-  exclusive.some((rule) => rule(situation).length > 0)
+export function statesOf(given: Situation): readonly State[] | undefined {
+  const situation = presented(given)
+  return exclusive.some((rule) => rule(situation).length > 0)
     ? undefined
     : ranking.flatMap((rule) => rule(situation))
+}
+
+const presented = (situation: Situation): Situation => ({
+  ...situation,
+  app: underPresentName(situation.app),
+})
 
 export const needsAttention = (tone: Tone): boolean => tone === "bad" || tone === "wait"
 

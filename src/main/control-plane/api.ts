@@ -7,7 +7,7 @@ import { userDirectoryIn } from "../../auth/users.ts"
 import { pinsProblem } from "../../config/read-policy.ts"
 import type { Folders } from "../../installation/folders.ts"
 import { tokenIn, webhookSecretIn } from "../../installation/folders.ts"
-import { gitHostOf } from "../../installation/git-hosts.ts"
+import { checksHostOf, gitHostOf } from "../../installation/git-hosts.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { program, version } from "../../lib/version.ts"
 import { telemetry } from "../../telemetry/telemetry.ts"
@@ -90,6 +90,7 @@ export async function listenApi(basics: Basics, wiring: ApiWiring): Promise<stri
     metricsSources: running.metrics,
     readPolicy: policyFor,
     gitHostOf: (app) => gitHostOf(folders, app),
+    checksOf: (app, url) => checksHostOf(folders, app, url),
     checkPins: pinsProblem,
     pages,
     killSwitch,

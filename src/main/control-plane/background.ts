@@ -3,6 +3,7 @@ import { socketPath } from "../../agent/server.ts"
 import { supervise } from "../../agent/supervise.ts"
 import { keepRunning } from "../../engine/keep-running.ts"
 import { earnAutomation } from "../../engine/learning/earn-automation.ts"
+import { saveAppNames } from "../../installation/app-names.ts"
 import { agentLimitFlags, computeFlags } from "../../installation/compute-choice.ts"
 import { ownArgv } from "../../installation/folders.ts"
 import { errorText } from "../../lib/error-text.ts"
@@ -60,6 +61,18 @@ export function followEngine(
 ): void {
   const { folders, clock, log, stopping } = basics
   const { engine, histories, traffic } = running
+  const saveNames = (): void => {
+    try {
+      saveAppNames(folders.root, engine.names.all)
+    } catch (error) {
+      log.warn(
+        { part: "names" },
+        `commands on the data folder know only the first name of a renamed application until the next start: ${errorText(error)}`,
+      )
+    }
+  }
+  saveNames()
+  engine.listen(({ event }) => event.type === "app-renamed" && saveNames())
   void keepRunning("automation", () => earnAutomation(engine, histories, basics, stopping), basics, stopping)
   runUntilStopped(basics, "traffic history", () => traffic.run(stopping))
   if (!collector) return

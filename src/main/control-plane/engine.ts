@@ -6,7 +6,7 @@ import { TrafficRecorder } from "../../engine/history/traffic-recorder.ts"
 import { Histories } from "../../engine/learning/histories.ts"
 import { reservingRollbackHooks } from "../../engine/rollback-hooks.ts"
 import { webhookSecretIn } from "../../installation/folders.ts"
-import { gitToken } from "../../installation/git-hosts.ts"
+import { checksHostOf, gitToken } from "../../installation/git-hosts.ts"
 import { metricKey } from "../../installation/metric-keys.ts"
 import { webhookAddress, webhookKey } from "../../installation/webhooks.ts"
 import { metricsSources, pushMetrics } from "../../providers/metrics/index.ts"
@@ -69,6 +69,7 @@ export function wireEngine(
     commandQueue: store.commandQueue,
     snapshots: store.snapshots,
     source,
+    checksOf: (app, url) => checksHostOf(folders, app, url),
     metrics: metrics(),
     requests: presetSource(keyOf),
     prober: responseProber(),

@@ -1,16 +1,17 @@
 import { readPolicy } from "../../config/read-policy.ts"
 import type { ReadPolicy } from "../../engine/dependencies.ts"
 
-/** Reads the immunity.yaml of a commit for the application that it was added under. */
+/** Reads the immunity.yaml of a commit for an application, which it may call by any of its names. */
 export function policyFor(
   text: string | undefined,
   pins: string | undefined,
-  app: string,
+  names: readonly string[],
   folder?: string,
 ): ReturnType<ReadPolicy> {
   if (text === undefined)
     return {
       problems: ["there is no immunity.yaml at this commit; commit the file that immunity init writes"],
+      lacksFile: true,
     }
   const read = readPolicy(text, { file: "immunity.yaml", pins, folder })
   if ("problems" in read) {
@@ -22,13 +23,15 @@ export function policyFor(
         ),
     }
   }
-  if (read.policy.app !== app) {
+  const [identifier = read.policy.app] = names
+  const app = names.at(-1)
+  if (!names.includes(read.policy.app)) {
     return {
       problems: [
-        `immunity.yaml has app: ${read.policy.app}, but this application is named ${app}; change it to app: ${app}, or add the repository again (immunity app add URL --name ${read.policy.app})`,
+        `immunity.yaml has app: ${read.policy.app}, but this application is named ${app}; change it to app: ${app}, or rename the application (immunity app rename ${app} ${read.policy.app} --reason WHY)`,
       ],
       meantFor: read.policy.app,
     }
   }
-  return { policy: read.policy }
+  return { policy: { ...read.policy, app: identifier } }
 }

@@ -1,3 +1,4 @@
+import type { CheckRun } from "../../core/model/commit-checks.ts"
 import type { CommitStatus, DeploymentStatus } from "../../ports/commit-status.ts"
 import type { GitHost, GitHostEvent } from "../../ports/git-host.ts"
 import { RepositoryApi } from "./repository-api.ts"
@@ -17,6 +18,7 @@ export type GitHostKind = {
   readonly isSigned: (headers: Readonly<Record<string, unknown>>, body: Buffer, secret: string) => boolean
   readonly eventOf: (payload: unknown) => GitHostEvent
   readonly file: (path: string, commit: string) => string
+  readonly checks: (api: RepositoryApi, commit: string) => Promise<readonly CheckRun[]>
   /** Oldest first. */
   readonly comments: (mergeRequest: number) => string
   readonly ownComment: (mergeRequest: number, comment: number) => string
@@ -53,6 +55,7 @@ export function gitHostAt(kind: GitHostKind, address: string, secret: string): G
       }
     },
     file: (path, commit, signal) => apiFor(signal).text(kind.file(path, commit)),
+    checks: (commit, signal) => kind.checks(apiFor(signal), commit),
     async comment(mergeRequest, { mark, text, anew }, signal) {
       const api = apiFor(signal)
       const path = kind.comments(mergeRequest)

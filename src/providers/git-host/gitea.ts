@@ -1,3 +1,4 @@
+import { giteaChecks } from "./checks.ts"
 import type { GitHostKind } from "./git-host.ts"
 import { escaped, github } from "./github.ts"
 import { hasHmac } from "./signature.ts"
@@ -15,5 +16,6 @@ export const gitea: GitHostKind = {
   }),
   isSigned: (headers, body, secret) => hasHmac(headers["x-gitea-signature"], body, secret),
   file: (path, commit) => `raw/${escaped(path)}?ref=${commit}`,
+  checks: giteaChecks,
   comments: (number) => `issues/${number}/comments`,
 }

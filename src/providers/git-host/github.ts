@@ -1,4 +1,5 @@
 import type { GitHostEvent } from "../../ports/git-host.ts"
+import { githubChecks } from "./checks.ts"
 import type { GitHostKind } from "./git-host.ts"
 import { hasHmac } from "./signature.ts"
 
@@ -58,6 +59,7 @@ export const github: GitHostKind = {
     hasHmac(String(headers["x-hub-signature-256"] ?? "").replace(/^sha256=/, ""), body, secret),
   eventOf: pullRequestIn,
   file: (path, commit) => `contents/${escaped(path)}?ref=${commit}`,
+  checks: githubChecks,
   comments: (number) => `issues/${number}/comments?per_page=100`,
   ownComment: (_number, comment) => `issues/comments/${comment}`,
 }

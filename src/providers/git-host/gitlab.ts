@@ -1,3 +1,4 @@
+import { gitlabChecks } from "./checks.ts"
 import type { GitHostKind } from "./git-host.ts"
 import { isSame } from "./signature.ts"
 
@@ -54,6 +55,7 @@ export const gitlab: GitHostKind = {
     return { kind: "merge-request", number, into, head: last_commit.id }
   },
   file: (path, commit) => `repository/files/${encodeURIComponent(path)}/raw?ref=${commit}`,
+  checks: gitlabChecks,
   comments: (number) => `merge_requests/${number}/notes?sort=asc&per_page=100`,
   ownComment: (number, comment) => `merge_requests/${number}/notes/${comment}`,
 }

@@ -33,6 +33,12 @@ export function isApiOf(address: string, cloneUrl: string): boolean {
   )
 }
 
+/** The HTTPS URL that a repository with this SSH URL usually has; any other URL is unchanged. */
+export const httpsUrlOf = (cloneUrl: string): string =>
+  cloneUrl
+    .replace(/^ssh:\/\/(?:[^@/]+@)?([^:/]+)(?::\d+)?\//, "https://$1/")
+    .replace(/^(?:[^@/:]+@)?([^:/]+):(?!\/\/)\/?/, "https://$1/")
+
 const found = (address: string) => {
   const { pathname = "" } = URL.parse(address) ?? {}
   return gitHosts.find(({ path }) => path.test(pathname))

@@ -10,6 +10,8 @@ export class Refused extends Error {
   }
 }
 
+const maxPages = 20
+
 /** The API of one repository. */
 export class RepositoryApi {
   readonly #root: string
@@ -42,6 +44,23 @@ export class RepositoryApi {
   async call<T>(method: string, path: string, body?: object): Promise<T> {
     const response = await this.#fetch(method, path, this.headers, body && JSON.stringify(body))
     return JSON.parse(response) as T
+  }
+
+  /**
+   * All pages of a list, which is the response or its `field`. `path` ends with a query that asks for `size` entries.
+   * Throws rather than return a part, in which a failed check might be missing.
+   */
+  async list<T>(path: string, size: number, field?: string): Promise<readonly T[]> {
+    const all: T[] = []
+    for (let page = 1; page <= maxPages; page++) {
+      const response = await this.call<Record<string, unknown> | null>("GET", `${path}&page=${page}`)
+      const entries = (field === undefined ? response : response?.[field]) ?? []
+      if (!Array.isArray(entries))
+        throw new Error(`${this.#host} returned no list for GET ${path}; check the API URL`)
+      all.push(...entries)
+      if (entries.length < size) return all
+    }
+    throw new Error(`${this.#host} lists more than ${maxPages * size} entries for GET ${path}`)
   }
 
   /** Undefined if there is nothing at this path. */

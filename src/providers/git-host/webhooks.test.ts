@@ -2,7 +2,7 @@ import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { text } from "node:stream/consumers"
 import { afterAll, beforeEach, describe, expect, it } from "vitest"
-import { gitHost, gitHostName } from "./index.ts"
+import { gitHost, gitHostName, httpsUrlOf, isApiOf } from "./index.ts"
 
 /** Responds by method and path; everything else is an empty list. */
 let responses: Readonly<Record<string, unknown>> = {}
@@ -139,5 +139,69 @@ describe("a comment", () => {
   it("is not created if there is nothing to report", async () => {
     await at(github).comment(3, { ...comment, anew: false }, signal)
     expect(whats()).toEqual([`GET ${github}/issues/3/comments?per_page=100`])
+  })
+})
+
+describe("the checks of a commit", () => {
+  const statesAt = async (path: string) =>
+    (await at(path).checks("c1", signal)).map(({ name, state }) => `${name} ${state}`)
+  const checkRuns = `GET ${github}/commits/c1/check-runs?filter=latest&per_page=100`
+
+  it("on GitHub are its statuses and its check runs on all pages", async () => {
+    responses = {
+      [`GET ${github}/commits/c1/status?per_page=100&page=1`]: {
+        statuses: [{ context: "ci/circle", state: "error" }],
+      },
+      [`${checkRuns}&page=1`]: { check_runs: Array(100).fill({ name: "matrix", conclusion: "success" }) },
+      [`${checkRuns}&page=2`]: {
+        check_runs: [
+          { name: "test", conclusion: null },
+          { name: "e2e", conclusion: "skipped" },
+        ],
+      },
+    }
+    expect([...new Set(await statesAt(github))]).toEqual([
+      "ci/circle failed",
+      "matrix passed",
+      "test pending",
+      "e2e skipped",
+    ])
+  })
+
+  it("on GitHub are the jobs of its workflows if the token may not read check runs", async () => {
+    responses = {
+      [`${checkRuns}&page=1`]: 403,
+      [`GET ${github}/actions/runs?head_sha=c1&per_page=100&page=1`]: { workflow_runs: [{ id: 5 }] },
+      [`GET ${github}/actions/runs/5/jobs?filter=latest&per_page=100&page=1`]: {
+        jobs: [{ name: "test", conclusion: "success" }],
+      },
+    }
+    expect(await statesAt(github)).toEqual(["test passed"])
+  })
+
+  it("on GitLab are the latest attempts of its jobs", async () => {
+    responses = {
+      [`GET ${gitlab}/repository/commits/c1/statuses?per_page=100&page=1`]: [
+        { id: 9, name: "test", ref: "main", status: "success" },
+        { id: 2, name: "test", ref: "main", status: "failed" },
+        { id: 3, name: "load", ref: "main", status: "manual" },
+      ],
+    }
+    expect(await statesAt(gitlab)).toEqual(["test passed", "load pending"])
+  })
+
+  it("are not mistaken for none if the host refuses", async () => {
+    responses = { [`${checkRuns}&page=1`]: 500 }
+    await expect(statesAt(github)).rejects.toThrow("HTTP 500")
+  })
+
+  it("are found for a repository that is cloned over SSH", () => {
+    const urls = [
+      "git@github.com:ana/papi.git",
+      "ssh://git@github.com:22/ana/papi",
+      "https://github.com/ana/papi",
+    ]
+    for (const url of urls)
+      expect(isApiOf("https://t@api.github.com/repos/ana/papi", httpsUrlOf(url))).toBe(true)
   })
 })

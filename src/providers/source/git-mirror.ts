@@ -3,6 +3,7 @@ import { posix } from "node:path"
 import { addAbortSignal, type Readable, Transform } from "node:stream"
 import { decodeText } from "../../core/model/decode-text.ts"
 import type { CommitId } from "../../core/model/ids.ts"
+import { asksToSkip } from "../../core/model/skip-marker.ts"
 import type { Checkout } from "../../lib/commit-header.ts"
 import type { SeenCommit } from "../../ports/source.ts"
 import { readCommitId } from "./git-address.ts"
@@ -79,10 +80,7 @@ export async function commitsBetween(
 /** Maximum commits to check; older ones of a rewritten branch do not matter. */
 const maxMissing = 1_000
 
-/**
- * The commits that are not ancestors of `head`. A commit that the mirror does not contain counts as an
- * ancestor.
- */
+/** The commits that are not ancestors of `head`. The mirror has all of those, so any other is one of them. */
 export async function notInHistory(
   mirror: Mirror,
   commits: readonly CommitId[],
@@ -92,7 +90,10 @@ export async function notInHistory(
   if (commits.length === 0) return []
   const args = ["rev-list", "--ignore-missing", `--max-count=${maxMissing}`, ...commits, `^${head}`, "--"]
   const missing = new Set((await local(mirror, args, signal)).toString("utf8").split("\n"))
-  return commits.filter((commit) => missing.has(commit))
+  const input = Buffer.from(commits.map((id) => `${id}\n`).join(""))
+  const found = await local(mirror, ["cat-file", "--batch-check=%(objectname)"], signal, megabyte, input)
+  const present = new Set(found.toString("utf8").split("\n"))
+  return commits.filter((commit) => missing.has(commit) || !present.has(commit))
 }
 
 /** One commit, with all paths that it changes in the repository. With `since`, also those since that commit. */
@@ -105,7 +106,7 @@ export async function readCommit(
 ): Promise<SeenCommit> {
   // Git cuts what is longer, for a subject may be as long as a file.
   const cut = "%<(1100,trunc)"
-  const format = `--format=%P%x00${cut}%s%x00${cut}%an%x00${cut}%ae%x00%ct`
+  const format = `--format=%P%x00${cut}%s%x00${cut}%an%x00${cut}%ae%x00%ct%x00%<(16000,trunc)%b`
   const args = [
     "log",
     "-1",
@@ -117,7 +118,9 @@ export async function readCommit(
     commit,
     "--",
   ]
-  const [parents = "", subject = "", author = "", email = "", at = ""] = (await local(mirror, args, signal))
+  const [parents = "", subject = "", author = "", email = "", at = "", body = ""] = (
+    await local(mirror, args, signal)
+  )
     .toString("utf8")
     .trimEnd()
     .split("\0")
@@ -132,6 +135,7 @@ export async function readCommit(
     email: line(email, 200),
     committedAt: Number(at) * 1_000,
     changed: [...new Set([...changed, ...before])].sort(),
+    ...(asksToSkip(subject, body) && { skips: true }),
     config: await configAt(mirror, commit, signal, folder),
   }
 }
@@ -191,9 +195,10 @@ export function archiveOf(
 }
 
 /**
- * Paths that differ from an earlier commit, usually the previous one on the branch; without one, all paths.
+ * Paths that differ from an earlier commit, usually the previous one on the branch; without one, all paths. Both
+ * may be folders, as `COMMIT:FOLDER`.
  */
-async function changedIn(
+export async function changedIn(
   mirror: Mirror,
   parent: string | undefined,
   commit: CommitId,

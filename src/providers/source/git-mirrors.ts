@@ -5,6 +5,7 @@ import { join } from "node:path"
 import type { CommitId } from "../../core/model/ids.ts"
 import type { Source } from "../../core/state/application.ts"
 import { errorText } from "../../lib/error-text.ts"
+import { BranchMissing } from "../../ports/source.ts"
 import { accessAdvice } from "./access-advice.ts"
 import { type Address, readAddress, readBranch, readCommitId, shown, type TokenOf } from "./git-address.ts"
 import { type GitLimits, megabyte } from "./git-limits.ts"
@@ -52,12 +53,15 @@ export class Mirrors {
     const id = refs.get(ref)
     if (id !== undefined) return readCommitId(id)
     const heads = [...(await this.#remoteRefs(address, "refs/heads/*", signal)).keys()]
-    const others = heads.slice(0, 5).map((name) => plain(name.slice("refs/heads/".length)))
-    throw new Error(
-      others.length === 0
-        ? `${shown(address.url)} has no commits yet: push one to the branch ${branch}.`
-        : `${shown(address.url)} has no branch ${branch}. It has ${others.join(", ")}${heads.length > 5 ? " and more" : ""}: ` +
-            "push the branch, or choose another one.",
+    const names = heads.map((name) => name.slice("refs/heads/".length))
+    const [first] = names
+    if (first === undefined)
+      throw new Error(`${shown(address.url)} has no commits yet: push one to the branch ${branch}.`)
+    const usual = await this.defaultBranch(source.url, signal)
+    const others = names.slice(0, 5).map(plain).join(", ")
+    throw new BranchMissing(
+      `${shown(address.url)} has no branch ${branch}. It has ${others}${names.length > 5 ? " and more" : ""}.`,
+      plain(names.includes(usual) ? usual : first),
     )
   }
 

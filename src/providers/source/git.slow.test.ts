@@ -166,6 +166,30 @@ describe("a git repository as a source of commits", () => {
     expect(await buffer(await source().archive(papi(), first, signal))).toEqual(tar)
   })
 
+  it("knows that a new mirror lacks a commit, and which branch replaces a missing one", async () => {
+    const first = commit("first", { a: "1" })
+    const unknown = "1".repeat(40)
+    expect(await source().missing(papi(), [first, unknown], first, signal)).toEqual([unknown])
+    await expect(source().head({ ...papi(), branch: "master" }, signal)).rejects.toMatchObject({
+      successor: "main",
+    })
+  })
+
+  it("does not take the files of a moved folder for changes", async () => {
+    const before = commit("first", { "db/1.sql": "old", "server.js": "1" })
+    git("rm", "--quiet", "-r", ".")
+    const moved = commit("moved", { "web/db/1.sql": "old", "web/server.js": "2" })
+    const [seen] = await source().commits({ ...papi(), folder: "web" }, before, moved, 20, signal, "")
+    expect(seen?.changed).toEqual(["server.js"])
+  })
+
+  it("reads a request to skip the deployment from the body of a message", async () => {
+    const head = commit("docs\n\n[skip deploy]", { a: "1" })
+    expect(await source().commits(papi(), undefined, head, 1, signal)).toMatchObject([
+      { subject: "docs", skips: true },
+    ])
+  })
+
   it("follows a force push and retains earlier commits", async () => {
     const first = commit("first", { a: "1" })
     const lost = commit("lost", { a: "2" })
@@ -237,7 +261,7 @@ describe("a git repository as a source of commits", () => {
     const git1 = source()
     await expect(git1.head(papi(), signal)).rejects.toThrow(/has no commits yet: push one to the branch main/)
     const head = commit("first", { a: "1" })
-    await expect(git1.head(papi("prod"), signal)).rejects.toThrow(/has no branch prod\. It has main: push/)
+    await expect(git1.head(papi("prod"), signal)).rejects.toThrow(/has no branch prod\. It has main\./)
     await expect(git1.commits(papi("prod"), undefined, head, 20, signal)).rejects.toThrow(
       /cannot be read: .*prod/,
     )

@@ -3,7 +3,15 @@ import { commitHeader } from "../../lib/commit-header.ts"
 import type { CommitSource, SeenCommit } from "../../ports/source.ts"
 import { readAddress, readCommitId, type TokenOf } from "./git-address.ts"
 import { defaultLimits, type GitLimits } from "./git-limits.ts"
-import { checkoutOf, commitsBetween, hasCommit, notInHistory, readCommit } from "./git-mirror.ts"
+import {
+  changedIn,
+  checkoutOf,
+  commitsBetween,
+  hasCommit,
+  type Mirror,
+  notInHistory,
+  readCommit,
+} from "./git-mirror.ts"
 import { isTags, keptTags, Mirrors } from "./git-mirrors.ts"
 import { LocalHeads } from "./local-heads.ts"
 import { LocalRefs } from "./local-refs.ts"
@@ -32,7 +40,7 @@ export function gitSource(options: GitSourceOptions): CommitSource {
 
     watch: (source, onChange) => localRefs.watch(source, onChange),
 
-    async commits(source, since, head, limit, signal) {
+    async commits(source, since, head, limit, signal, formerFolder) {
       const { folder } = source
       const mirror = await mirrors.find(source, readCommitId(head), signal)
       const from = since === undefined ? undefined : readCommitId(since)
@@ -44,7 +52,7 @@ export function gitSource(options: GitSourceOptions): CommitSource {
       const ids = isTags(source)
         ? [head]
         : known
-          ? await between(from, limit)
+          ? await between(from, formerFolder === undefined ? limit : 1)
           : folder
             ? await between(undefined, 1)
             : [head]
@@ -55,8 +63,16 @@ export function gitSource(options: GitSourceOptions): CommitSource {
         const commit = await readCommit(mirror, id, signal, previous, folder)
         // The globs of a commit's file are relative to its own root, which may differ from the head's.
         const { root } = layoutIn(commit.config, folder)
-        const changed = pathsInScope({ ...scope, root }, commit.changed).slice(0, mirror.limits.paths)
-        seen.push({ ...commit, changed })
+        const moved =
+          previous === undefined || formerFolder === undefined
+            ? undefined
+            : await changedSinceMove(mirror, previous, formerFolder, `${id}:${root}`, signal)
+        const changed = (moved ?? pathsInScope({ ...scope, root }, commit.changed)).slice(
+          0,
+          mirror.limits.paths,
+        )
+        // A tag is a request to release its commit, whatever the message says.
+        seen.push({ ...commit, changed, ...(isTags(source) && { skips: undefined }) })
         previous = id
       }
       return seen
@@ -79,4 +95,19 @@ export function gitSource(options: GitSourceOptions): CommitSource {
       return tar
     },
   }
+}
+
+/**
+ * Compares an application's files in their former folder with `tree`, so that old migrations do not look new after a
+ * move. Undefined if either folder does not exist.
+ */
+async function changedSinceMove(
+  mirror: Mirror,
+  since: CommitId,
+  folder: string,
+  tree: string,
+  signal: AbortSignal,
+): Promise<readonly string[] | undefined> {
+  const { root } = await layoutAt(mirror, since, folder || undefined, signal)
+  return changedIn(mirror, `${since}:${root}`, tree, signal).catch(() => undefined)
 }

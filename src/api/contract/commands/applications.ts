@@ -3,7 +3,50 @@ import { branchName } from "../../../core/model/branch-name.ts"
 import type { LockOutcome } from "../../../core/model/lock-outcome.ts"
 import { maxima } from "../../../core/model/maxima.ts"
 import { define } from "../definition.ts"
-import { Added, Done, Name, Previewed, Reason, reason, region, strict, Yaml } from "../fields.ts"
+import {
+  Added,
+  Done,
+  Name,
+  Previewed,
+  Reason,
+  reason,
+  region,
+  SourceChanged,
+  strict,
+  Yaml,
+} from "../fields.ts"
+
+const url = Type.String({ minLength: 1, maxLength: 2_000 })
+
+const sourceFields = {
+  branch: Type.Optional(Type.String({ pattern: branchName, description: "the name of a branch" })),
+  tags: Type.Optional(
+    Type.String({
+      pattern: "^[A-Za-z0-9*][A-Za-z0-9*._/-]{0,100}$",
+      description: "tags to release instead of a branch, such as v*",
+    }),
+  ),
+  folder: Type.Optional(
+    Type.String({
+      pattern: "^\\.$|^(?![/.])(?!.*(?:/\\.|//))[^\\u0000-\\u001f\\\\]{1,300}(?<!/)$",
+      description: "a directory in the repository, such as services/api, or . for all of it",
+    }),
+  ),
+  checks: Type.Optional(
+    Type.Array(
+      Type.String({
+        pattern: "^[^\\u0000-\\u001f]{1,200}$",
+        description: "the name of a check, such as test",
+      }),
+      { maxItems: maxima.checks },
+    ),
+  ),
+}
+
+const checkOption = [
+  "--check <name>",
+  "a check of the Git host that a commit must pass before it is deployed (repeatable)",
+] as const
 
 export const applicationCommands = {
   "add-app": define({
@@ -14,20 +57,8 @@ export const applicationCommands = {
     body: Type.Object(
       {
         app: Type.Optional(Name),
-        url: Type.String({ minLength: 1, maxLength: 2_000 }),
-        branch: Type.Optional(Type.String({ pattern: branchName, description: "the name of a branch" })),
-        tags: Type.Optional(
-          Type.String({
-            pattern: "^[A-Za-z0-9*][A-Za-z0-9*._/-]{0,100}$",
-            description: "tags to release instead of a branch, such as v*",
-          }),
-        ),
-        folder: Type.Optional(
-          Type.String({
-            pattern: "^(?![/.])(?!.*(?:/\\.|//))[^\\u0000-\\u001f\\\\]{1,300}(?<!/)$",
-            description: "a directory in the repository, such as services/api",
-          }),
-        ),
+        url,
+        ...sourceFields,
       },
       strict,
     ),
@@ -45,8 +76,59 @@ export const applicationCommands = {
           "deploy the highest version among matching tags, such as v*, instead of a branch",
         ],
         folder: ["--path <folder>", "the application's directory in a monorepo"],
+        checks: checkOption,
       },
     },
+  }),
+  "change-source": define({
+    method: "post",
+    role: "administer",
+    path: "/v1/apps/{app}/source",
+    summary:
+      "Change an application's repository, branch, folder or required checks, and keep everything else",
+    body: Type.Object({ url: Type.Optional(url), ...sourceFields, reason }, strict),
+    response: SourceChanged,
+    cli: {
+      usage: "app source <app>",
+      options: {
+        url: ["--url <url>", "the repository"],
+        branch: ["--branch <branch>", "the branch to deploy"],
+        tags: ["--tags <pattern>", "deploy the highest version among matching tags instead of a branch"],
+        folder: [
+          "--path <folder>",
+          "the application's directory in a monorepo, or . for the whole repository",
+        ],
+        checks: checkOption,
+        noChecks: ["--no-checks", "require no checks"],
+      },
+    },
+    consequences: ({ url, branch, tags, folder, checks }) => [
+      "running instances, history, secrets, data and services are kept",
+      ...((url ?? branch ?? tags ?? folder) === undefined
+        ? []
+        : [
+            "whoever can push to the new source can run code with the application's secrets and data",
+            "its newest commit is deployed if it contains the commit that is live; otherwise it waits for immunity deploy",
+          ]),
+      ...(checks === undefined
+        ? []
+        : ["the checks that were required until now are replaced, also for commits that are waiting"]),
+    ],
+  }),
+  "rename-app": define({
+    method: "post",
+    role: "administer",
+    path: "/v1/apps/{app}/name",
+    summary: "Rename an application, and keep everything else; requires the role for the whole server",
+    body: Type.Object({ name: Name, reason }, strict),
+    response: Done,
+    toCommand: (_, { name, reason }) => ({ type: "rename-app", name, reason }),
+    cli: { usage: "app rename <app> <name>" },
+    consequences: ({ app, name }) => [
+      "nothing restarts, and history, secrets, data, services, backups and roles are kept",
+      `immunity.yaml may have app: ${name}, and a commit that was rejected for that name is deployed`,
+      `${app} keeps working in commands, URLs and immunity.yaml, so no other application can have that name`,
+    ],
   }),
   preview: define({
     method: "post",
@@ -206,12 +288,26 @@ export const applicationCommands = {
             description: "cancel the rollouts in progress and deploy this commit first; requires a reason",
           }),
         ),
+        skipChecks: Type.Optional(
+          Type.Boolean({ description: "do not wait for the required checks; requires the role administer" }),
+        ),
       },
       strict,
     ),
     response: Done,
-    toCommand: (_, { commit, reason = "", hotfix = false }) => ({ type: "deploy", commit, reason, hotfix }),
-    cli: { usage: "deploy <app> [commit]", defaults: { reason: "selected by an operator" }, waits: true },
+    toCommand: (_, { commit, reason = "", hotfix = false, skipChecks }) => ({
+      type: "deploy",
+      commit,
+      reason,
+      hotfix,
+      ...(skipChecks && { skipChecks }),
+    }),
+    cli: {
+      usage: "deploy <app> [commit]",
+      options: { skipChecks: ["--skip-checks"] },
+      defaults: { reason: "selected by an operator" },
+      waits: true,
+    },
     label: "Deploy",
   }),
   "release-image": define({

@@ -81,9 +81,14 @@ export const AppView = Type.Object({
   /** Absent if there are none. */
   schedules: maybe(Type.Array(ScheduleView)),
   app: Type.String(),
+  /** Set once it was renamed: every name that refers to it. The first one begins the IDs of its instances and jobs. */
+  names: maybe(Type.Array(Type.String())),
   version: Type.Number(),
   source: Type.String(),
   branch: Type.String(),
+  folder: maybe(Type.String()),
+  /** The checks of the Git host that a commit must pass. */
+  checks: maybe(Type.Array(Type.String())),
   external: Type.Optional(ExternalView),
   /** The application whose branch it shows, and when it is removed. */
   preview: maybe(Type.Object({ of: Type.String(), until: Type.Number() })),

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto"
 import { type Access, type Account, readAccess, writeAccess } from "../../../auth/access-file.ts"
 import { type Permissions, type Role, roles } from "../../../core/model/permissions.ts"
+import { identifyApp, presentAppName } from "../../../installation/app-names.ts"
 import { foldersIn } from "../../../installation/folders.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 
@@ -30,7 +31,7 @@ export function unknown(kind: string, name: string, command: string): never {
 /** Adds a role, for the named applications or as the default. */
 export function withRole(
   before: Permissions,
-  { role, app }: AccessOptions,
+  { role, app, dir }: AccessOptions,
 ): { role?: Role; apps?: Record<string, Role> } {
   const { role: general, apps = {} } = before
   const kept = { ...(general && { role: general }), apps: { ...apps } as Record<string, Role> }
@@ -44,8 +45,13 @@ export function withRole(
         exit.usage,
         `--app ${name} is not a valid application name; use a letter followed by letters, digits and -`,
       )
-  return { ...kept, apps: { ...kept.apps, ...Object.fromEntries(app.map((name) => [name, given])) } }
+  return {
+    ...kept,
+    apps: { ...kept.apps, ...Object.fromEntries(app.map((name) => [identifyApp(dir, name), given])) },
+  }
 }
 
-export const inWords = ({ role, apps = {} }: Permissions): string =>
-  [role, ...Object.entries(apps).map(([app, own]) => `${own} ${app}`)].filter(Boolean).join(", ")
+export const inWords = ({ role, apps = {} }: Permissions, { dir }: Where): string =>
+  [role, ...Object.entries(apps).map(([app, own]) => `${own} ${presentAppName(dir, app)}`)]
+    .filter(Boolean)
+    .join(", ")

@@ -50,7 +50,7 @@ export function listTokens(options: Where): void {
   const { tokens } = accessIn(options)
   for (const token of tokens)
     line(
-      `${token.name}  ${token.person ? `for ${token.person}, at most ` : ""}${inWords(token)}  until ${new Date(token.until).toISOString().slice(0, 10)}`,
+      `${token.name}  ${token.person ? `for ${token.person}, at most ` : ""}${inWords(token, options)}  until ${new Date(token.until).toISOString().slice(0, 10)}`,
     )
   if (tokens.length === 0) line("No tokens yet. Create one with: immunity token create")
 }

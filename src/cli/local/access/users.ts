@@ -42,7 +42,7 @@ export async function setUser(
     ...(options.email && { addresses: [...options.email] }),
   }
   await change(options, (access) => ({ ...access, people: [...others(access.people, name), account] }))
-  line(`${name}: ${inWords(account)}`)
+  line(`${name}: ${inWords(account, options)}`)
   if (!before) await store(name, randomPassword(), options)
 }
 
@@ -84,7 +84,8 @@ export async function removeUser(name: string, options: Where): Promise<void> {
 
 export function listUsers(options: Where): void {
   const { people } = accessIn(options)
-  for (const account of people) line([account.name, inWords(account), ...account.addresses].join("  "))
+  for (const account of people)
+    line([account.name, inWords(account, options), ...account.addresses].join("  "))
   if (people.length === 0)
     line("No users yet, so the names in the audit log are not verified. Add one with: immunity user set")
 }

@@ -5,6 +5,7 @@ import { pipeline } from "node:stream/promises"
 import { setTimeout } from "node:timers/promises"
 import { socketPath } from "../../../agent/server.ts"
 import { describeService } from "../../../core/model/services.ts"
+import { identifyApp } from "../../../installation/app-names.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 import { isListening } from "../../../lib/is-listening.ts"
@@ -167,7 +168,7 @@ async function findService(app: string, name: string, { dir, region }: DataOptio
       `${dir} belongs to the user with the ID ${owner}; run this command as that user, such as with sudo -u '#${owner}'`,
     )
   const agentDir = existsSync(join(dir, "identity.json")) ? dir : join(dir, "agent")
-  const [home, homes] = [homeOf(agentDir, app, { region, name }), serviceHomes(agentDir)]
+  const [home, homes] = [homeOf(agentDir, identifyApp(dir, app), { region, name }), serviceHomes(agentDir)]
   const record = homes.includes(home) ? await readRecord(home) : undefined
   if (record) return { ...serviceServer(agentDir), home, record }
   const known = homes.map((one) => relative(join(agentDir, "services"), one)).join(", ") || "none"

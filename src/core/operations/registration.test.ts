@@ -20,13 +20,13 @@ it("a poll result from the former repository is ignored", () => {
 it("a mistyped address may be given anew until a commit was read, and then stays", () => {
   const world = new CoreWorld()
   add(world, "/srv/git/papo.git")
-  expect(add(world, "/srv/git/papo.git").refused?.message).toBe(
+  expect(add(world, "/srv/git/papo.git").refused?.message).toContain(
     "papi was already added from /srv/git/papo.git",
   )
   expect(add(world, "/srv/git/papi.git").refused).toBeUndefined()
   expect(world.state.source.url).toBe("/srv/git/papi.git")
   world.push("a1", papiPolicy())
-  expect(add(world, "/srv/git/other.git").refused?.message).toBe(
+  expect(add(world, "/srv/git/other.git").refused?.message).toContain(
     "papi was already added from /srv/git/papi.git",
   )
 })

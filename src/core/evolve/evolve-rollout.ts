@@ -5,6 +5,7 @@ import {
   type Evaluation,
   enoughEvidence,
   type Phase,
+  queueHaltOf,
   type Rollout,
   regionPolicy,
   type Stage,
@@ -26,7 +27,12 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
     case "gate-expired":
       return ended({ name: "cancelled", at, by, because: "the approval request expired" })
     case "rollout-superseded":
-      return ended({ name: "superseded", at, by: event.supersededBy })
+      return ended({
+        name: "superseded",
+        at,
+        by: event.supersededBy,
+        ...(queueHaltOf(rollout) && { wasHalted: true }),
+      })
     case "contract-held":
       return { ...rollout, reportedContractWait: event.because }
     case "capacity-lacking":

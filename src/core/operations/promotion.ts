@@ -19,7 +19,7 @@ import { activeIn, keepsCommit, servedIn, stableIn } from "../state/places.ts"
 import { inheritedScale } from "../state/process-types.ts"
 import { unpassedChecks } from "../state/required-checks.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { hasStopped, isSound } from "../state/soundness.ts"
+import { hasStopped, isPostponed, isSound } from "../state/soundness.ts"
 import { type ConfigurationFirst, configurationFirst, hasGivenWay } from "./configuration-first.ts"
 
 /** Builds the newest waiting commit and supersedes the others; one build at a time, one per commit. */
@@ -230,6 +230,10 @@ const triedAfter = (
       rollout.number > after &&
       !rollout.repeatable &&
       rollout.region === region.name &&
-      rollout.phase.name !== "superseded" &&
+      (rollout.phase.name !== "superseded" || wasHaltedAndReplaced(app, rollout)) &&
       (rollout.release === release.id || hasStopped(app, rollout, release)),
   )
+
+/** The findings that halted it still stand when the commit that replaced it has failed too. */
+const wasHaltedAndReplaced = (app: Application, rollout: Rollout): boolean =>
+  rollout.phase.name === "superseded" && rollout.phase.wasHalted === true && !isPostponed(app, rollout)

@@ -6,7 +6,7 @@ import { CoreWorld, papiPolicy, regionOf } from "../../testing/core-world.ts"
 import type { Policy } from "../model/policy.ts"
 import { type QueuedCheckName, queuedCheckEntries } from "../model/queued-checks.ts"
 import type { JobOutcome } from "../state/input.ts"
-import type { Rollout } from "../state/rollout.ts"
+import { queueHaltOf, type Rollout } from "../state/rollout.ts"
 import { accountOf } from "../status/account.ts"
 import { statusOf } from "../status/status.ts"
 import { queuedChecks } from "./queued-checks.ts"
@@ -160,6 +160,31 @@ describe.each(queuedChecks)("the $title", (check) => {
     expect([rollout().phase.name, jobs().length, live()]).toEqual(["superseded", 1, "a1"])
     end(example.outcome([]))
     expect(live()).toBe("c3")
+  })
+
+  it("does not try a halted commit again when the one that replaced it is rolled back", () => {
+    const regions = [regionOf("sandbox", {}), regionOf("prod", { production: true })]
+    const { world, jobs, end, push, act, live } = checking({ regions })
+    const isCheckedForProduction = (commit: string): boolean =>
+      jobs().length > 0 &&
+      world.state.rollouts[world.region("prod")?.active ?? 0]?.release.startsWith(commit) === true
+    const passUntil = (isDone: () => boolean): void => {
+      for (let i = 0; i < 10 && !isDone(); i++) end(example.outcome([]))
+    }
+    // A release is explored once, in its first region.
+    if (check.name !== "exploration") passUntil(() => isCheckedForProduction("b2"))
+    end(example.outcome([finding]))
+    expect(Object.values(world.state.rollouts).filter(queueHaltOf)).toHaveLength(1)
+    push("c3")
+    passUntil(() => live() === "c3")
+    const stable = world.region("prod")?.stable ?? 0
+    act({ type: "rollback", rollout: stable, reason: "broken" })
+    act({ type: "unlock", lock: 1, reason: "understood", preventive: undefined })
+    passUntil(() => false)
+    const later = Object.values(world.state.rollouts).filter(
+      ({ number, region }) => number > stable && region === "prod",
+    )
+    expect([live(), later]).toEqual(["a1", []])
   })
 
   it.each([

@@ -187,7 +187,8 @@ export type Phase =
   /** Inconclusive: traffic was rolled back, and nothing is quarantined or locked. */
   | { readonly name: "not-proven"; readonly at: Instant; readonly because: string }
   | { readonly name: "rollback-failed"; readonly at: Instant; readonly because: string }
-  | { readonly name: "superseded"; readonly at: Instant; readonly by: ReleaseId }
+  /** `wasHalted`: a check in the queue had halted it. */
+  | { readonly name: "superseded"; readonly at: Instant; readonly by: ReleaseId; readonly wasHalted?: true }
   | { readonly name: "cancelled"; readonly at: Instant; readonly by: string; readonly because: string }
 
 /** The phases that make progress by themselves. */

@@ -41,14 +41,15 @@ describe("an application being removed", () => {
     expect(types(world).at(-1)).toBe("app-cleared")
   })
 
-  it("suggests waiting instead of halting during a rollback", () => {
-    const { world, rollout } = atProd3()
-    const { number } = rollout()
-    world.dispatch({ type: "rollback", rollout: number, reason: "it is slow" })
-    expect(rollout().phase.name).toBe("aborting")
-    expect(remove(world).refused?.message).toBe(
-      `rollout ${number} is in progress in prod3 (aborting): wait for it to finish, and then remove papi`,
-    )
+  it("is removed at any moment after a rollback, while regions return to the previous release", () => {
+    for (let turns = 0; turns < 8; turns++) {
+      const { world, rollout } = atProd3(papiPolicy({ lock: { ...papiPolicy().lock, scope: "region" } }))
+      world.dispatch({ type: "rollback", rollout: rollout().number, reason: "it is slow" })
+      world.turns(turns)
+      expect(remove(world).refused).toBeUndefined()
+      world.settle()
+      expect([types(world).at(-1), world.runningOn("local")]).toEqual(["app-cleared", []])
+    }
   })
 
   it("is not removed while the kill switch would keep everything running", () => {

@@ -6,12 +6,12 @@ import { isLost, waitsForItsServer } from "../instances/servers.ts"
 import type { Application, Region } from "../state/application.ts"
 import { headRelease } from "../state/newest-release.ts"
 import { groupsIn, placesOf } from "../state/places.ts"
-import { terminal } from "../state/rollout.ts"
+import { type Rollout, terminal } from "../state/rollout.ts"
 import { whyBehind } from "./stale-journal.ts"
 
 /**
  * Ends an application: its routes go, its instances end as usual, and nothing more is built or started.
- * Queued and holding rollouts are cancelled; one in progress must end first.
+ * Rollouts are cancelled, except that one which is bringing a new release must end or be halted first.
  */
 export function removeApp(draft: Draft, reason: string): Refusal | undefined {
   const because = whyNotRemoved(draft.state, draft.limits.killed)
@@ -67,16 +67,22 @@ export function whyNotRemoved(app: Application, killed: string | undefined): str
     const rollout = active === undefined ? undefined : app.rollouts[active]
     if (!rollout || terminal(rollout.phase)) continue
     const { phase, number, region } = rollout
-    if (phase.name === "queued" || phase.name === "holding") continue
-    const isLeaving = phase.name === "aborting" || phase.name === "rolling-back"
-    const first = isLeaving
-      ? "wait for it to finish"
-      : `wait for it to finish, or halt it (immunity halt ${app.app}#${number})`
-    return `rollout ${number} is in progress in ${region} (${phase.name}): ${first}, and then remove ${app.app}`
+    if (phase.name === "queued" || phase.name === "holding" || isGoingBack(app, rollout)) continue
+    return `rollout ${number} is in progress in ${region} (${phase.name}): wait for it to finish, or halt it (immunity halt ${app.app}#${number}), and then remove ${app.app}`
   }
   if (killed !== undefined)
     return `cannot remove ${app.app} because ${killed}; lift it first (immunity kill-switch lift --reason WHY)`
   return undefined
+}
+
+/** A rollback, or the return of a sandbox to an older release that follows one. */
+function isGoingBack(
+  { releases, rollouts }: Application,
+  { phase, purpose, release, from = 0 }: Rollout,
+): boolean {
+  if (phase.name === "aborting" || phase.name === "rolling-back" || purpose === "restore") return true
+  const previous = releases[rollouts[from]?.release ?? ""]
+  return previous !== undefined && (releases[release]?.builtAt ?? previous.builtAt) < previous.builtAt
 }
 
 /** Refuses to add an application again while it is being ended. */

@@ -31,6 +31,21 @@ it("a notification links to the rollout, or to the application for a lock", () =
   expect(pages).toContainEqual(["locked", "/a/papi"])
 })
 
+it.each(["halt", "rollback"] as const)("a %s and its lock are one notification", (type) => {
+  const all = ["halt", "rollback", "lock"] as const
+  const notify = [
+    { webhook: "all", on: all },
+    { webhook: "locks", on: ["lock"] as const },
+    { webhook: "events", on: all, states: false },
+  ]
+  const { world, rollout } = atProd3(papiPolicy({ notify }))
+  const [state, since] = [world.state, world.events.length]
+  world.dispatch({ type, rollout: rollout().number, reason: "it is slow" })
+  const notices = notificationsFor(state, world.events.slice(since))
+  expect(notices.map(({ to }) => to)).toEqual(["all", "events", "locks", "events"])
+  expect(notices[0]?.text).toContain("Status: Locked")
+})
+
 it("a notification describes the pipeline after its events", () => {
   const { world, rollout } = atProd3(
     papiPolicy({ notify: [{ webhook: "https://a.example", on: ["rollback"] }] }),

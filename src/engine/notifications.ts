@@ -37,9 +37,8 @@ export function notificationsFor(
   const name = nameOf(app)
   let after: Application | undefined
   const messages = events.flatMap((recorded, i) => {
-    const topic = topicOf(recorded.event)
     const receivers = targets.filter(
-      (target) => topic !== undefined && target.on.includes(topic) && suits(app, target, recorded.event),
+      (target) => receives(app, target, recorded.event) && !repeatsCause(app, target, recorded.event, events),
     )
     if (receivers.length === 0 || isBisectionTest(app, recorded.event)) return []
     const text = `${name}: ${sentenceOf(app, recorded)}`
@@ -124,6 +123,27 @@ function newestPolicy(app: Application): readonly NotifyPolicy[] {
 
 export const alertTargets = (app: Application): readonly NotifyPolicy[] =>
   newestPolicy(app).filter(({ on, states }) => on.length > 0 && states !== false)
+
+function receives(app: Application, target: NotifyPolicy, event: Event): boolean {
+  const topic = topicOf(event)
+  return topic !== undefined && target.on.includes(topic) && suits(app, target, event)
+}
+
+/** The message about a halt or a rollback includes the status, which names its lock. */
+function repeatsCause(
+  app: Application,
+  target: NotifyPolicy,
+  event: Event,
+  events: readonly Recorded[],
+): boolean {
+  if (event.type !== "locked" || event.lock.rollout === undefined || target.states === false) return false
+  return events.some(
+    ({ event: cause }) =>
+      (cause.type === "held" || cause.type === "abort-started") &&
+      cause.rollout === event.lock.rollout &&
+      receives(app, target, cause),
+  )
+}
 
 /** A target receives either alerts, or the events that an alert sums up. */
 function suits({ schedules = [] }: Application, { states }: NotifyPolicy, event: Event): boolean {

@@ -25,6 +25,10 @@ export function isAccepted(accepted: readonly string[], { endpoint, path, varian
 export const isRetired = (accepted: readonly string[], endpoint: string): boolean =>
   accepted.some((entry) => /^status(=|$)/.test(changeAt(entry, endpoint) ?? ""))
 
+/** Whether an entry names an endpoint as removed, so that nobody is expected to use it again. */
+export const isRemoved = (accepted: readonly string[], endpoint: string): boolean =>
+  accepted.some((entry) => !isBlanket(entry) && /^status=(404|410)$/.test(changeAt(entry, endpoint) ?? ""))
+
 /** An entry without its endpoint; undefined if it is about another one. */
 function changeAt(entry: string, endpoint: string): string | undefined {
   const [, template, named = entry] = /^([A-Z-]+ \/\S*) (.*)$/s.exec(entry) ?? []

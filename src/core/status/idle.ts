@@ -141,7 +141,16 @@ export function awaitingUse({ app, conditions }: Situation): Description | undef
   const progress = waiting.map(({ region, message }) =>
     waiting.length > 1 ? `In ${region}, ${message}.` : `${message}.`,
   )
-  return waiting.length > 0 ? { sentence: `Live: ${inProduction(app)}. ${progress.join(" ")}` } : undefined
+  const [first] = waiting
+  if (!first) return undefined
+  const rollout = app.regions.find(({ name }) => name === first.region)?.stable
+  return {
+    sentence: `Live: ${inProduction(app)}. ${progress.join(" ")}`,
+    hint:
+      rollout === undefined
+        ? undefined
+        : `If you have removed an endpoint: immunity accept ${app.app}#${rollout} 'METHOD /PATH status=404' --reason WHY`,
+  }
 }
 
 export function healthy({ app }: Situation): Description | undefined {

@@ -63,6 +63,22 @@ describe("a release that nobody has used", () => {
     expect([service.status, service.story]).toEqual([expect.stringMatching(/^Healthy/), []])
   })
 
+  it("does not wait for an endpoint that was removed on purpose, and neither does the next release", () => {
+    const service = afterQuietRelease()
+    service.use(3, team, [signIn, save, list])
+    const accept = (entry: string): string => {
+      service.world.dispatch({ type: "accept-answers", rollout: 2, paths: [entry], reason: "removed" })
+      service.wait(minute)
+      return service.status
+    }
+    expect(accept("status=404")).toMatch(
+      /^Live.* immunity accept papi#2 'METHOD \/PATH status=404' --reason WHY/,
+    )
+    expect(accept(`${hook} status=404`)).toMatch(/^Healthy/)
+    service.deploy("c3")
+    expect(service.conditions).toMatchObject([{ unverified: [signIn, save, list] }])
+  })
+
   it("is no longer waited for after two weeks", () => {
     const service = afterQuietRelease()
     service.wait(15 * 24 * 60 * minute)

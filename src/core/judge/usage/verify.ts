@@ -10,7 +10,7 @@ import {
   type UsageSymptom,
   type Verification,
 } from "../../model/usage.ts"
-import { acceptEntry, isAccepted } from "../../responses/accepted.ts"
+import { acceptEntry, isAccepted, isRemoved } from "../../responses/accepted.ts"
 import { responses } from "../../responses/outcomes.ts"
 import { count } from "../../responses/rules.ts"
 import { isWrite } from "../../responses/use.ts"
@@ -62,7 +62,8 @@ function verifyOne(before: UsageRecord, verification: Verification, now: Instant
     ]),
   )
   const record = isRollingOut ? before : withSettled(before, standings, verification)
-  if (!isJudged || isOver) return { record }
+  if (isOver) return { record: withoutRemoved(record, verification) }
+  if (!isJudged) return { record }
   const assessment = {
     rollout,
     since: suspicion?.since,
@@ -76,7 +77,7 @@ function verifyOne(before: UsageRecord, verification: Verification, now: Instant
     record,
     assessment,
     compared,
-    progress: progressOf(record, compared, standings, now),
+    progress: progressOf(record, compared, standings, verification, now),
   }
 }
 
@@ -115,6 +116,13 @@ function withSettled(
     : { ...record, endpoints, trials: { ...record.trials, [pool]: trials } }
 }
 
+/** An acceptance holds for one release, so the record forgets its removed endpoints before the next one waits for them. */
+function withoutRemoved(record: UsageRecord, { rollout, accept }: Verification): UsageRecord {
+  const all = Object.entries(record.endpoints)
+  const kept = all.filter(([endpoint, { pool }]) => pool >= rollout || !isRemoved(accept, endpoint))
+  return kept.length === all.length ? record : { ...record, endpoints: Object.fromEntries(kept) }
+}
+
 function symptomOf(
   findings: readonly UsageFinding[],
   { endpoints }: UsageRecord,
@@ -148,13 +156,14 @@ function progressOf(
   { endpoints }: UsageRecord,
   compared: readonly string[],
   standings: ReadonlyMap<string, Standing>,
+  { accept }: Verification,
   now: Instant,
 ): Progress | undefined {
   const usual = Object.entries(endpoints)
     .filter(
       ([endpoint, known]) => isUsual(known) && (now - known.usedAt < usage.period || standings.has(endpoint)),
     )
-    .map(([endpoint]) => endpoint)
+    .flatMap(([endpoint]) => (isRemoved(accept, endpoint) ? [] : endpoint))
   const waiting = usual
     .filter(
       (endpoint) =>

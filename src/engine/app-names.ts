@@ -21,7 +21,8 @@ export class AppNames {
     return this.#exists(name) ? name : (this.#identifiers.get(name) ?? name)
   }
 
-  readonly of = (app: AppName): readonly AppName[] => this.#byIdentifier.get(app) ?? [app]
+  /** All names of the application that has or had this one, beginning with its identifier. */
+  readonly of = (name: AppName): readonly AppName[] => this.#byIdentifier.get(this.identify(name)) ?? [name]
 
   present(app: AppName): AppName {
     return this.#byIdentifier.get(app)?.at(-1) ?? app

@@ -36,7 +36,7 @@ it.each(["halt", "rollback"] as const)("a %s and its lock are one notification",
   const notify = [
     { webhook: "all", on: all },
     { webhook: "locks", on: ["lock"] as const },
-    { webhook: "events", on: all, states: false },
+    { webhook: "events", on: all, states: false as const },
   ]
   const { world, rollout } = atProd3(papiPolicy({ notify }))
   const [state, since] = [world.state, world.events.length]

@@ -1,4 +1,5 @@
 import type { AppName } from "../core/model/ids.ts"
+import type { Policy } from "../core/model/policy.ts"
 import { previewPolicy } from "../core/operations/preview.ts"
 import type { Source } from "../core/state/application.ts"
 import type { Dependencies, ReadPolicy } from "./dependencies.ts"
@@ -17,6 +18,19 @@ export async function policyReader(
   const pins = await policies.get(of)
   return (text) => {
     const read = readPolicy(text, pins, namesOf(of), folder)
-    return preview && "policy" in read ? { policy: previewPolicy(read.policy, app, preview) } : read
+    if (!("policy" in read)) return read
+    const policy = withIdentifiers(read.policy, namesOf)
+    return { policy: preview ? previewPolicy(policy, app, preview) : policy }
   }
 }
+
+/** The file may call another application by any of its names, but routes are named after its identifier. */
+const withIdentifiers = (policy: Policy, namesOf: PolicyParts["namesOf"]): Policy => ({
+  ...policy,
+  regions: policy.regions.map((region) => ({
+    ...region,
+    ...(region.paths && {
+      paths: region.paths.map((path) => ({ ...path, app: namesOf(path.app)[0] ?? path.app })),
+    }),
+  })),
+})

@@ -26,7 +26,9 @@ export function executeCommand(
   const seal = (app: string, key: string, value: string) => parts.sealer.seal(value, configPurpose(app, key))
   const command = definition.toCommand?.(place, body, seal)
   if (!command) throw new ApiError("not-found", `${definition.path} is not an application command`)
-  return submit(parts, request, place.app, command, by)
+  const identified =
+    command.type === "share" ? { ...command, other: parts.engine.names.identify(command.other) } : command
+  return submit(parts, request, place.app, identified, by)
 }
 
 export async function submit(

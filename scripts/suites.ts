@@ -32,6 +32,7 @@ export const suites: Menu = {
   ...folder("analyze", "The analysis guide, with Traefik, Prometheus and OpenTelemetry's SDKs", "analyze"),
   ...folder("service", "Restarts of control plane, agent and router under load"),
   ...folder("keep-alive", "A million POST requests to servers with short keep-alive timeouts", "apps"),
+  ...folder("small-server", "Five releases with PostgreSQL under a memory limit of 1 GB", "apps"),
   ...folder("hosts", "Rollouts under load while one of three machines is cut off"),
   kubernetes: projects(["kubernetes", "cluster"], "The provider and the chart on real nodes", "kubernetes"),
   ...folder("aws", "Rollouts and faults on an emulator of AWS that enforces the IAM policy", "aws"),

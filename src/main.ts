@@ -2,6 +2,7 @@ import { CommanderError } from "commander"
 import { createProgram } from "./cli/program.ts"
 import { errorText } from "./lib/error-text.ts"
 import { exit, Stop } from "./lib/exit.ts"
+import { saveMemoryOnSmallServer } from "./lib/small-server.ts"
 import { safe } from "./lib/terminal.ts"
 
 // A reader such as `head` may close the pipe early: `logs` and `watch` end then, all other commands go on
@@ -12,6 +13,8 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 })
 // There is nowhere to report this failure, and a full disk must not end a server.
 process.stderr.on("error", () => undefined)
+
+saveMemoryOnSmallServer()
 
 try {
   await (await createProgram(process.argv.slice(2))).parseAsync()

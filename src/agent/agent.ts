@@ -65,8 +65,12 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       }),
     )
   }
+  async function instanceMemory(app: string): Promise<number> {
+    const running = await compute.list(AbortSignal.timeout(5_000)).catch(() => [])
+    return Math.max(0, ...running.map(({ id, memory = 0 }) => (state.spec(id)?.app === app ? memory : 0)))
+  }
   const jobs = await Jobs.open(
-    { ...parts, runningRegions, hasArtifacts: (app) => state.ownedBy(app).length > 0 },
+    { ...parts, runningRegions, instanceMemory, hasArtifacts: (app) => state.ownedBy(app).length > 0 },
     (app, digest) => state.addOwner(app, [digest]),
     changed,
   )
@@ -108,7 +112,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     jobs,
     tasks,
     protectionChecks: new ProtectionChecks({
-      check: (app, check, signal) => jobs.data.checkProtection(app, check, signal),
+      check: (app, check, signal) => jobs.checkProtection(app, check, signal),
       isUsingData: () => jobs.hasDataJob || tasks.hasReleaseCommand,
     }),
     backups: await parts.openBackups?.(changed),

@@ -18,7 +18,7 @@ describe("server capacity", () => {
   })
 
   it("never reports more free than total capacity", () => {
-    const { memory } = machineCapacity()
+    const { memory } = machineCapacity(false)
     if (memory) expect(memory.free).toBeLessThanOrEqual(memory.total)
   })
 })

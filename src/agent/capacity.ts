@@ -1,14 +1,17 @@
 import { freemem, totalmem } from "node:os"
 import type { Capacity } from "../core/model/capacity.ts"
+import { freeMemory, megabyte } from "../lib/free-memory.ts"
+
+/** For the kernel, the code of running programs, and the growth of databases and of Immunity itself. */
+const reserve = 64 * megabyte
 
 /**
- * This machine's memory; CPU time is shared and not counted. Empty under a memory limit for this process
- * alone: the kernel counts caches as used there.
+ * This machine's memory; CPU time is shared and not counted. Processes share the memory limit of the agent's cgroup.
+ * Containers do not, so under such a limit their capacity is unknown.
  */
-export function machineCapacity(): Capacity {
-  const part = process.constrainedMemory()
-  if (part > 0 && part < totalmem()) return {}
-  return { memory: { total: totalmem(), free: freemem() } }
+export function machineCapacity(hasContainers: boolean): Capacity {
+  const { total, free } = freeMemory() ?? { total: totalmem(), free: freemem() }
+  return hasContainers && total < totalmem() ? {} : { memory: { total, free: Math.max(0, free - reserve) } }
 }
 
 /** The lower of the declared and the reported limits. */

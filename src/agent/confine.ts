@@ -5,6 +5,7 @@ import { dirname, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { onDisk } from "../lib/file-names.ts"
 import { visitTree } from "../lib/file-trees.ts"
+import { firstVictim } from "../lib/first-victim.ts"
 import { groupExit, killGroup } from "../lib/process-group.ts"
 import type { Sandbox, SandboxOutcome, SandboxSpec } from "../ports/sandbox.ts"
 import { coverSockets, socketVariables } from "./cover-sockets.ts"
@@ -171,6 +172,7 @@ export const processSandbox: Sandbox = {
     const { env, restore } = deferred(request.env)
     const possible: Request = hidesOtherJobs() ? request : { network: request.network }
     const [file, ...args] = [
+      ...firstVictim,
       ...(request.priority === "low" ? lowPriority : []),
       ...argv(possible),
       "sh",

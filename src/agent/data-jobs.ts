@@ -91,18 +91,19 @@ export class DataJobs {
     clearInterval(this.#expiry)
   }
 
-  /** Rejects with the reason if the job has done nothing. */
+  /** Rejects with the reason if the job has done nothing. `withMemory` admits the replay that a trial may need. */
   async run(
     app: AppName,
     job: DataJob,
     report: (progress: string) => void,
     signal: AbortSignal,
+    withMemory: <T>(explore: (signal: AbortSignal) => Promise<T>) => Promise<T>,
   ): Promise<JobOutcome> {
     if (!this.#runner) throw new Error(otherPlatform)
     const outcome = await this.#runner(job, {
       ...(await this.#contextFor(app, job.instance.region, signal)),
       report,
-      replay: (spec) => this.#explorations.replay(app, spec, signal),
+      replay: (spec) => withMemory((limit) => this.#explorations.replay(app, spec, limit)),
     }).catch((error: unknown) => {
       report(errorText(error))
       throw error

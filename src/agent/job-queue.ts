@@ -48,6 +48,10 @@ export class JobQueue {
     return { ahead, running: this.#running.size, isHotfix: this.#waiting[ahead]?.priority === "hotfix" }
   }
 
+  get running(): number {
+    return this.#running.size
+  }
+
   /** Drops the waiting jobs, and resolves once the running ones have ended. */
   async drain(): Promise<void> {
     this.#waiting = []

@@ -22,7 +22,7 @@ import { until } from "../testing/wait.ts"
 import { artifactFolder, discard } from "./artifacts.ts"
 import { confinedUser, processSandbox, unusedUser } from "./confine.ts"
 import { logPath } from "./job-records.ts"
-import { Jobs } from "./jobs.ts"
+import { type JobParts, Jobs } from "./jobs.ts"
 
 const commit = "a".repeat(40)
 const path = `${dirname(process.execPath)}:/usr/bin:/bin`
@@ -33,7 +33,7 @@ describe("builds and tests", () => {
   let jobs: Jobs
   let builds = 0
 
-  const open = async () => {
+  const open = async (more: Partial<JobParts> = {}) => {
     const artifacts = artifactFolder(join(dir, "artifacts"))
     jobs = await Jobs.open({
       dir,
@@ -42,6 +42,7 @@ describe("builds and tests", () => {
       sandbox: processSandbox,
       builder: processBuilder({ sandbox: processSandbox, artifacts, path }),
       path,
+      ...more,
     })
   }
 
@@ -96,6 +97,47 @@ describe("builds and tests", () => {
     outcome.kind === "failed" ? outcome.because : outcome.kind
   const log = (id: string): string =>
     existsSync(logPath(dir, id)) ? readFileSync(logPath(dir, id), "utf8") : ""
+
+  it("makes a build and its children the kernel's first victims", async () => {
+    const id = await start(`sh -c 'echo "score $(cat /proc/self/oom_score_adj)"'`)
+    await end(id)
+    expect(log(id)).toContain("score 1000")
+  })
+
+  it("reports a build that waits for memory, and blames the server if it is then killed", async () => {
+    const memory = { free: 0, kills: 0 }
+    await jobs.stop()
+    await open({ memory: { free: () => memory.free, kills: () => memory.kills++ } })
+    const id = await start("kill -KILL $$")
+    const { queued } = await until("the wait", () => jobs.list().find((job) => job.queued))
+    expect(queued?.memory).toMatchObject({ free: 0, isRequired: true })
+    memory.free = queued?.memory?.needed ?? 0
+    expect(because(await end(id))).toMatch(/^the server ran out of memory.*killed by SIGKILL/)
+  })
+
+  it("skips an exploration that does not fit, unless jobs have normal priority", async () => {
+    const spec = {
+      kind: "explore",
+      server: "local",
+      timeout: 1_000,
+      release: commit,
+      baseline: { run: { env: {} } },
+      candidate: { run: { env: {} } },
+      settings: {},
+    }
+    let now = 0
+    const clock = { ...systemClock, mono: () => (now += 60_000) }
+    const explore = async (id: string, more: Partial<JobParts>) => {
+      await jobs.stop()
+      await open({ clock, memory: { free: () => 396 * 1024 ** 2, kills: () => 0 }, ...more })
+      await jobs.run("papi", { ...spec, id } as unknown as Build, undefined)
+      return because(await end(id))
+    }
+    expect(await explore("papi-1", {})).toMatch(/^it needs about \d+ MB of memory, and only 396 MB are free$/)
+    const explorer = () => Promise.reject(new Error("it was started"))
+    expect(await explore("papi-2", { jobPriority: "normal", explorer })).toBe("it was started")
+  })
+
   const workspaces = (): readonly string[] =>
     readdirSync(
       join(tmpdir(), `immunity-work-${createHash("sha256").update(dir).digest("hex").slice(0, 16)}`),

@@ -9,13 +9,16 @@ import { type BrowserOutcome, runBrowserCheck } from "../browser/browser-check.t
 import { findBrowser, installBrowser } from "../browser/find-browser.ts"
 import { commitOf } from "../core/model/configuration.ts"
 import type { AppName, CommitId, Digest, JobId } from "../core/model/ids.ts"
+import { type MemoryUse, type MemoryWait, memoryNeeded } from "../core/model/job-memory.ts"
 import { nodeVariable } from "../core/model/node-variable.ts"
+import type { ProtectionFindings } from "../core/model/protection.ts"
 import type { Instant } from "../core/model/time.ts"
 import { isDataJob, type JobSpec } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
+import type { ProtectionCheck } from "../core/state/protection.ts"
 import { errorText } from "../lib/error-text.ts"
 import { withReleaseTools } from "../lib/release-tools.ts"
-import type { AgentJob } from "../ports/agent.ts"
+import type { AgentJob, QueuePosition } from "../ports/agent.ts"
 import type { Trees } from "../ports/artifacts.ts"
 import type { Builder } from "../ports/builder.ts"
 import type { Clock } from "../ports/clock.ts"
@@ -39,6 +42,13 @@ import { JobMask, secretsOf } from "./job-mask.ts"
 import { JobQueue, type Priority } from "./job-queue.ts"
 import { JobRecords, logPath } from "./job-records.ts"
 import { failingLine, LogFile } from "./log-file.ts"
+import {
+  LackOfMemory,
+  type MemoryGauge,
+  MemoryGuard,
+  type MemoryRequest,
+  serverMemory,
+} from "./memory-guard.ts"
 import { ManagerStore } from "./node/manager-store.ts"
 import { PackageCache } from "./package-cache.ts"
 import { createJobFolder, createWorkFolder } from "./workspace-owner.ts"
@@ -54,8 +64,12 @@ export type JobParts = {
   readonly runtimes?: NodeRuntimes | undefined
   /** How many builds run at once; absent: the default. */
   readonly jobSlots?: number | undefined
-  /** Absent: `low`. */
+  /** Absent: `low`. With `normal`, jobs also start whatever memory is free. */
   readonly jobPriority?: JobPriority | undefined
+  /** The bytes that the application's largest instance on this server uses. */
+  readonly instanceMemory?: (app: AppName) => Promise<number>
+  /** Absent: that of this server. */
+  readonly memory?: MemoryGauge | undefined
   readonly hasArtifacts?: (app: AppName) => boolean
   /** Absent where releases cannot run in a throwaway environment. */
   readonly explorer?: Explorer | undefined
@@ -82,6 +96,7 @@ type ActiveJob = {
   readonly mask: JobMask
   /** Aborted with the reason when the job is cancelled. */
   readonly cancellation: AbortController
+  memoryWait?: Omit<MemoryWait, "free"> | undefined
 }
 
 /** A build that takes its agent down with it, such as by exhausting the memory, must not do so for ever. */
@@ -91,6 +106,7 @@ const interruptedRetentionMs = 86_400_000
 /** How long a stop waits for its jobs to be killed and their workspaces removed. */
 const stopTimeoutMs = 2_000
 const browserRetryMs = 30_000
+const unlimited: MemoryGauge = { free: () => Number.POSITIVE_INFINITY, kills: () => 0 }
 const maxSource = 1024 ** 3
 
 /** All jobs but tasks: each has one outcome under its name, and runs confined with its log on disk. */
@@ -102,6 +118,7 @@ export class Jobs {
   readonly #ended: () => void
   readonly #records: JobRecords<JobRecord>
   readonly #queue: JobQueue
+  readonly #memory: MemoryGuard
   readonly #active = new Map<JobId, ActiveJob>()
   readonly #packages: PackageCache
   readonly #managers: ManagerStore
@@ -118,6 +135,10 @@ export class Jobs {
     this.#parts = parts
     this.#records = new JobRecords(parts.dir, "jobs")
     this.#queue = new JobQueue(parts.jobSlots)
+    this.#memory = new MemoryGuard(
+      parts.clock,
+      parts.jobPriority === "normal" ? unlimited : (parts.memory ?? serverMemory),
+    )
     this.explorations = new Explorations(parts.dir, parts.explorer)
     this.data = new DataJobs(parts, this.explorations)
     this.#built = built
@@ -130,7 +151,7 @@ export class Jobs {
     )
   }
 
-  /** `ended` is called after each job. */
+  /** `ended` is called after each job, and when one begins or ends a wait for memory. */
   static async open(
     parts: JobParts,
     built: Built = async () => undefined,
@@ -157,9 +178,32 @@ export class Jobs {
   list(): readonly AgentJob[] {
     const ended = this.#records.list().filter(({ id, state }) => state === "ended" && !this.#active.has(id))
     const active = [...this.#active.values()].map(
-      ({ job }): AgentJob => ({ ...job, isDisposable: true, queued: this.#queue.positionOf(job.id) }),
+      (one): AgentJob => ({ ...one.job, isDisposable: true, queued: this.#positionOf(one) }),
     )
     return [...ended, ...active]
+  }
+
+  #positionOf({ job, spec, memoryWait: memory }: ActiveJob): QueuePosition | undefined {
+    if (!memory) return this.#queue.positionOf(job.id)
+    // An earlier reading could stop a kept pool although another has just made room.
+    const free = this.#memory.free()
+    if (free >= memory.needed) return undefined
+    const isHotfix = priorityOf(spec) === "hotfix"
+    return { ahead: 0, running: this.#queue.running - 1, isHotfix, memory: { ...memory, free } }
+  }
+
+  /** Rejects with `LackOfMemory` if the trial that it prepares does not fit now. */
+  async checkProtection(
+    app: AppName,
+    check: ProtectionCheck,
+    signal: AbortSignal,
+  ): Promise<ProtectionFindings> {
+    const request = { needed: await this.#needed("trial", app), yields: true, wait: "none" } as const
+    return this.#memory.run(request, signal, (limit) => this.data.checkProtection(app, check, limit))
+  }
+
+  async #needed(use: MemoryUse, app: AppName): Promise<number> {
+    return memoryNeeded(use, isCheck(use) ? await this.#parts.instanceMemory?.(app) : 0)
   }
 
   get hasDataJob(): boolean {
@@ -274,7 +318,9 @@ export class Jobs {
       `${spec.kind === "explore" ? "an" : "a"} ${nameOf(spec)} started`,
     )
     const signal = AbortSignal.any([this.#stop.signal, cancellation.signal])
-    const outcome = await this.#outcomeOf(active, workspace, log, signal)
+    const outcome = await this.#withinMemory(active, log, signal, (limit) =>
+      this.#outcomeOf(active, workspace, log, limit),
+    )
     log.close()
     if (this.#stop.signal.aborted) return
     await discard(workspace)
@@ -325,6 +371,45 @@ export class Jobs {
     this.#ended()
   }
 
+  /** A check that lacks memory is skipped. A release cannot do without other jobs, so they start after their wait. */
+  async #withinMemory(
+    active: ActiveJob,
+    log: LogFile,
+    signal: AbortSignal,
+    work: (signal: AbortSignal) => Promise<JobOutcome | BrowserOutcome>,
+  ): Promise<JobOutcome | BrowserOutcome> {
+    const { job, spec } = active
+    const use = memoryUseOf(spec)
+    if (use === undefined) return work(signal)
+    const request: MemoryRequest = {
+      needed: await this.#needed(use, job.app),
+      yields: isCheck(use),
+      wait: priorityOf(spec) === "hotfix" || spec.kind === "test" ? "brief" : "patient",
+      report: reporterOf(log),
+      onWait: (isWaiting) => {
+        active.memoryWait = isWaiting
+          ? { needed: request.needed, isRequired: use !== "exploration" }
+          : undefined
+        this.#ended()
+      },
+    }
+    try {
+      return await this.#memory.run(request, signal, async (limit, ranOut) => {
+        const outcome = await work(limit)
+        if (outcome.kind !== "failed" || !ranOut()) return outcome
+        const because = `the server ran out of memory; free some, or add swap (${outcome.because})`
+        return { kind: "browser" in spec ? "unavailable" : "failed", because }
+      })
+    } catch (error) {
+      reporterOf(log)(errorText(error))
+      return {
+        kind: "failed",
+        because: errorText(error),
+        ...(error instanceof LackOfMemory && { lacksMemory: true }),
+      }
+    }
+  }
+
   async #outcomeOf(
     { job: { app }, spec, url, mask }: ActiveJob,
     workspace: string,
@@ -332,9 +417,17 @@ export class Jobs {
     signal: AbortSignal,
   ): Promise<JobOutcome | BrowserOutcome> {
     try {
-      const report = (text: string): void => log.write(Buffer.from(`immunity: ${text}\n`))
+      const report = reporterOf(log)
       if (spec.kind === "explore") return await this.explorations.run(app, spec, { report, mask, signal })
-      if (isDataJob(spec)) return await this.data.run(app, spec, report, signal)
+      if (isDataJob(spec))
+        return await this.data.run(app, spec, report, signal, async (explore) => {
+          const request = {
+            needed: await this.#needed("exploration", app),
+            yields: true,
+            wait: "none",
+          } as const
+          return this.#memory.run(request, signal, explore)
+        })
       await createJobFolder(workspace)
       if ("browser" in spec) {
         const { sandbox, path } = this.#parts
@@ -466,6 +559,19 @@ const priorityOf = (spec: ConfinedJob): Priority =>
     : spec.kind === "test" || isDataJob(spec)
       ? "test"
       : "build"
+
+/** Undefined for snapshots and their restores, which stream their data and must never be held up. */
+function memoryUseOf(spec: ConfinedJob): MemoryUse | undefined {
+  if (isDataJob(spec)) return spec.kind === "migration-trial" ? "trial" : undefined
+  return spec.kind === "explore" ? "exploration" : "browser" in spec ? "browser-check" : spec.kind
+}
+
+const isCheck = (use: MemoryUse): boolean => use === "exploration" || use === "trial"
+
+const reporterOf =
+  (log: LogFile) =>
+  (text: string): void =>
+    log.write(Buffer.from(`immunity: ${text}\n`))
 
 /** These need no source, and are safe to run again. */
 const isUnrecorded = (

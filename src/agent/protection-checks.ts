@@ -4,6 +4,7 @@ import type { ProtectionCheck } from "../core/state/protection.ts"
 import { errorText } from "../lib/error-text.ts"
 import { SerialQueue } from "../lib/serial-queue.ts"
 import { JobMask, secretsOf } from "./job-mask.ts"
+import { LackOfMemory } from "./memory-guard.ts"
 
 type Parts = {
   readonly check: (app: AppName, check: ProtectionCheck, signal: AbortSignal) => Promise<ProtectionFindings>
@@ -34,7 +35,7 @@ export class ProtectionChecks {
         running.signal.throwIfAborted()
         return { kind: "checked", ...mask.apply(findings) }
       } catch (error) {
-        if (running.signal.aborted) return { kind: "postponed" }
+        if (running.signal.aborted || error instanceof LackOfMemory) return { kind: "postponed" }
         throw new Error(mask.apply(errorText(error)))
       }
     })

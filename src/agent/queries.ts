@@ -113,13 +113,16 @@ async function observe(
     capacity: limitedTo(
       context.mostInstances,
       monitor.runningIds(running).length,
-      capacity ?? machineCapacity(),
+      capacity ?? machineCapacity(hasContainers(context)),
     ),
     version: context.version,
     pid: process.pid,
     ...warningsField(compute.warnings?.()),
   }
 }
+
+const hasContainers = ({ compute, state }: AgentContext): boolean =>
+  compute.handsConfigurationOver === true || state.specs.some(({ spec }) => spec.run.fromDockerfile)
 
 async function observeRouter(
   router: Router,

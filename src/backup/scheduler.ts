@@ -10,17 +10,21 @@ import {
   isDue,
 } from "../core/model/backups.ts"
 import type { AppName, JobId } from "../core/model/ids.ts"
+import { memoryNeeded } from "../core/model/job-memory.ts"
 import type { Instant } from "../core/model/time.ts"
 import type { JobOutcome } from "../core/state/input.ts"
 import type { ComputeChoice } from "../installation/compute-choice.ts"
 import { writeAtomically } from "../lib/atomic-file.ts"
 import { errorText } from "../lib/error-text.ts"
+import { freeBytes } from "../lib/free-memory.ts"
 import type { AgentJob } from "../ports/agent.ts"
 import type { Backups } from "../ports/backups.ts"
 import { outputOf, startTool } from "../preflight/databases/tool.ts"
 import { backupFolder, computeFile, readHistory, readSettings } from "./settings.ts"
 
 const pollMs = 2_000
+/** Ends before a test restore that waits would be reported as overdue. */
+const longestMemoryWaitMs = 30 * 60_000
 
 /** Runs the work in a process with a low priority, which ends with this one. */
 export async function runWork(
@@ -47,6 +51,7 @@ export class BackupScheduler implements Backups {
   readonly #crashes = new Map<BackupWork, { readonly at: Instant; readonly gaps: readonly BackupGap[] }>()
   #drill: Promise<readonly BackupGap[]> | undefined
   #isWorking = false
+  #lacksMemorySince: Instant | undefined
 
   private constructor(agentDir: string, changed: () => void) {
     this.#dir = agentDir
@@ -90,10 +95,18 @@ export class BackupScheduler implements Backups {
   async #poll(): Promise<void> {
     const report = await this.#refresh()
     const work = (["backup", "verification"] as const).find((one) => report && isDue(one, report, Date.now()))
-    if (!work || this.#isWorking) return
+    if (!work || this.#isWorking || (work === "verification" && this.#waitsForMemory())) return
+    this.#lacksMemorySince = undefined
     this.#isWorking = true
     await this.#run(work, "if-due")
     this.#isWorking = false
+  }
+
+  /** After the wait, a test restore starts anyway, as the kernel's first victim. */
+  #waitsForMemory(): boolean {
+    if (freeBytes() >= memoryNeeded("test-restore")) return false
+    this.#lacksMemorySince ??= Date.now()
+    return Date.now() - this.#lacksMemorySince < longestMemoryWaitMs
   }
 
   async #run(work: BackupWork, when: "now" | "if-due"): Promise<readonly BackupGap[]> {

@@ -3,7 +3,7 @@ import { rehearse } from "./drills/drill.ts"
 import { planFailures } from "./drills/planned-failures.ts"
 import type { Draft } from "./evolve/draft.ts"
 import { hooksAfter } from "./hooks/hooks.ts"
-import { hasCapacity } from "./instances/capacity.ts"
+import { freeMemoryForJobs, hasCapacity } from "./instances/capacity.ts"
 import { endCostlyPools } from "./instances/cost-budget.ts"
 import { replaceHungInstances } from "./instances/hung-instances.ts"
 import { keepInstances } from "./instances/instances.ts"
@@ -48,6 +48,7 @@ const regionRules: readonly RegionRule[] = [
   ...[gates, followMaintenance, followOutage, watchWorkers, cancelBlockedRecreate, progress].map(onActive),
   endCostlyPools,
   expireKeptPools,
+  freeMemoryForJobs,
   keepInstances,
   replaceHungInstances,
 ]

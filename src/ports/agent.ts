@@ -12,6 +12,7 @@ import type {
   ServerName,
 } from "../core/model/ids.ts"
 import type { InstanceIntervention } from "../core/model/interventions.ts"
+import type { MemoryWait } from "../core/model/job-memory.ts"
 import type { ProtectionReport } from "../core/model/protection.ts"
 import type { ServiceFacts, ServiceSpec } from "../core/model/services.ts"
 import type { SessionRequest, SessionResponse } from "../core/model/session.ts"
@@ -68,14 +69,20 @@ export type AgentJob = {
   /** Known only for tasks. */
   readonly endedAt?: Instant | undefined
   readonly release?: ReleaseId | undefined
-  /** Present while a build or test waits for a slot; its state is `running` meanwhile. */
+  /** Present while a build or test waits for a slot or for memory; its state is `running` meanwhile. */
   readonly queued?: QueuePosition | undefined
   /** An unfinished build or test, which may be stopped as soon as its outcome no longer matters. */
   readonly isDisposable?: true | undefined
 }
 
 /** `ahead`, `running`: the jobs of all applications on the server. */
-export type QueuePosition = { readonly ahead: number; readonly running: number; readonly isHotfix: boolean }
+export type QueuePosition = {
+  readonly ahead: number
+  readonly running: number
+  readonly isHotfix: boolean
+  /** Present if it has a slot, but not enough memory. */
+  readonly memory?: MemoryWait | undefined
+}
 
 /** The state of one server for the requested applications, at one moment. */
 export type Observed = {

@@ -138,11 +138,13 @@ export class DataServer {
   }
 
   #run<Result>(job: DataJob): Promise<Result> {
+    const { signal } = new AbortController()
     return this.jobs.run(
       "shop",
       job,
       (text) => this.progress.push(text),
-      new AbortController().signal,
+      signal,
+      (explore) => explore(signal),
     ) as Promise<Result>
   }
 }

@@ -50,7 +50,7 @@ export const withLimitOptions = (command: Command): Command =>
     )
     .option(
       "--job-priority <priority>",
-      "low: builds and tests yield the CPU to instances; normal: they compete with them (low)",
+      "low: builds and tests yield CPU and memory to instances; normal: they compete with them (low)",
     )
 
 export const withGatewayOptions = (command: Command): Command =>

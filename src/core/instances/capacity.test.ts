@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { active, newest, served } from "../../testing/core-scenarios.ts"
 import type { CoreWorld } from "../../testing/core-world.ts"
-import { papiPolicy, verdict } from "../../testing/core-world.ts"
+import { papiPolicy, regionOf, verdict } from "../../testing/core-world.ts"
 import type { Capacity } from "../model/capacity.ts"
 
 const MB = 1024 ** 2
@@ -129,5 +129,56 @@ describe("capacity for a new pool", () => {
     world.limits = instances(5)
     world.settle()
     expect(poolOf(world, stable).filter(({ state }) => state === "ready").length).toBe(1)
+  })
+})
+
+describe("kept pools on a server with little memory", () => {
+  const policy = papiPolicy({
+    regions: [regionOf("sandbox", { size: 1 }), regionOf("prod", { size: 2, production: true })],
+  })
+  const keptIn = (world: CoreWorld) =>
+    world.state.regions.filter(({ kept }) => kept.length > 0).map(({ name }) => name)
+
+  function withKeptPools() {
+    const world = served(policy)
+    world.push("b2", policy)
+    world.allTheWay()
+    return world
+  }
+
+  /** Each instance uses 100 MB of `total`, and a job waits while it lacks what it needs. */
+  function turns(world: CoreWorld, total: number, job?: { needed: number; isRequired: boolean }): void {
+    const observe = world.observe.bind(world)
+    world.observe = () => {
+      const running = world.runningOn("local")
+      const free = (total - 100 * running.length) * MB
+      const memoryOf = Object.fromEntries(running.map(({ instance }) => [instance, 100 * MB]))
+      const memoryWaits =
+        job && free < job.needed * MB
+          ? [{ ...job, needed: job.needed * MB, free, server: "local", job: "j" }]
+          : []
+      world.limits = capacityOf({ memory: { total: total * MB, free } }, { memoryOf, memoryWaits })
+      observe()
+    }
+    world.observe()
+    world.turns(30)
+  }
+
+  it.each([
+    [{ needed: 150, isRequired: true }, ["prod"]],
+    [{ needed: 250, isRequired: false }, []],
+    [{ needed: 800, isRequired: true }, []],
+    [{ needed: 800, isRequired: false }, ["sandbox", "prod"]],
+  ])("give way to a job with %j as far as that helps, and leave %j", (job, left) => {
+    const world = withKeptPools()
+    turns(world, 650, job)
+    expect(keptIn(world)).toEqual(left)
+  })
+
+  it("give way to the rollout of another region", () => {
+    const world = served(policy)
+    const release = world.push("b2", policy)
+    turns(world, 550)
+    expect([world.stableRelease("prod"), keptIn(world)]).toEqual([release, ["prod"]])
   })
 })

@@ -1,9 +1,11 @@
 import type { Draft } from "../evolve/draft.ts"
 import { isLeft, placeFor, waitsForItsServer } from "../instances/servers.ts"
 import type { ObservedCapacity } from "../model/capacity.ts"
+import { sumOf } from "../model/counts.ts"
 import type { ServerName } from "../model/ids.ts"
-import type { Application, Region } from "../state/application.ts"
-import { runningIn, webInstances } from "../state/places.ts"
+import type { Application, Instance, Region } from "../state/application.ts"
+import { activeIn, runningIn, stableIn, webInstances } from "../state/places.ts"
+import { typeOf, web } from "../state/process-types.ts"
 import { type Hold, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { cancelDrill } from "./cancel-drill.ts"
 
@@ -112,9 +114,11 @@ export function hasCapacity(draft: Draft, rollout: Rollout, region: Region): boo
   const lack = capacity && shortageFor(draft.state, capacity, region, rollout)
   if (!lack) return true
   if (drillHasCapacity(draft)) return false
-  if (region.kept.length > 0) {
+  const [other] = lack.of === "memory" ? spareRegions(draft.state, regionPolicy(rollout).servers) : []
+  const yielding = region.kept.length > 0 ? region : isStopping(draft.state) ? undefined : other
+  if (yielding) {
     const because = `a new pool needs their capacity: ${lack.because}`
-    draft.conclude({ type: "pools-released", region: region.name }, because)
+    draft.conclude({ type: "pools-released", region: yielding.name }, because)
     return false
   }
   if (rollout.phase.name === "queued" && rollout.phase.lacks?.of !== lack.of)
@@ -124,6 +128,51 @@ export function hasCapacity(draft: Draft, rollout: Rollout, region: Region): boo
     )
   return false
 }
+
+/** Kept pools give way to a job that waits for memory, but to an optional one only if it then fits. */
+export function freeMemoryForJobs(draft: Draft, region: Region): void {
+  const { memoryWaits = [], memoryOf = {} } = draft.limits.capacity ?? {}
+  for (const { server, job, needed, free, isRequired } of memoryWaits) {
+    const spare = spareRegions(draft.state, [server])
+    const held = sumOf(
+      spare.flatMap((one) => keptOn(one, [server])),
+      ({ id }) => memoryOf[id] ?? 0,
+    )
+    if (spare[0]?.name !== region.name || isStopping(draft.state) || (!isRequired && free + held < needed))
+      continue
+    const because = `${job} needs their memory: it needs about ${mb(needed)}, and ${mb(free)} are free`
+    draft.conclude({ type: "pools-released", region: region.name }, because)
+    return
+  }
+}
+
+/** The regions whose kept pools on these servers are not needed for a rollback or an experiment now; production last. */
+const spareRegions = (app: Application, servers: readonly ServerName[]): readonly Region[] =>
+  app.regions
+    .filter((region) => {
+      const active = activeIn(app, region)
+      const isBusy = active !== undefined && (active.phase.name !== "queued" || active.purpose === "restore")
+      return (
+        keptOn(region, servers).length > 0 && !isBusy && !region.restore && !stableIn(app, region)?.suspicion
+      )
+    })
+    .sort((a, b) => Number(a.policy.production) - Number(b.policy.production))
+
+const keptOn = (region: Region, servers: readonly ServerName[]): readonly Instance[] =>
+  Object.values(region.instances).filter(
+    ({ pool, server }) => region.kept.includes(pool) && servers.includes(server),
+  )
+
+/** Whether memory is about to become free, which may be enough. */
+const isStopping = (app: Application): boolean =>
+  app.regions.some((region) =>
+    Object.values(region.instances).some(
+      (one) =>
+        typeOf(one) === web &&
+        !waitsForItsServer(app, one) &&
+        (one.retired || ![region.stable, region.active, ...region.kept].includes(one.pool)),
+    ),
+  )
 
 /** Cancels a drill before any other capacity is freed; true while its instances are stopping. */
 function drillHasCapacity(draft: Draft): boolean {

@@ -1,4 +1,5 @@
-import type { InstanceId, ServerName } from "./ids.ts"
+import type { InstanceId, JobId, ServerName } from "./ids.ts"
+import type { MemoryWait } from "./job-memory.ts"
 
 /** The total amount of a resource, and its free part. */
 export type Share = { readonly total: number; readonly free: number }
@@ -17,6 +18,8 @@ export type ObservedCapacity = {
   readonly memoryOf: Readonly<Record<InstanceId, number>>
   /** Desired instances and groups that were rejected for lack of capacity, with the reason. */
   readonly refused: Readonly<Record<InstanceId, string>>
+  /** The application's jobs that are waiting for memory. */
+  readonly memoryWaits?: readonly (MemoryWait & { readonly server: ServerName; readonly job: JobId })[]
   /** Instances and groups whose start failed for any reason. */
   readonly failing?: Readonly<Record<InstanceId, string>>
 }

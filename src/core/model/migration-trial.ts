@@ -64,7 +64,7 @@ export type DatabaseLocation = {
 /** `because` continues "not tried, because". */
 export type MigrationTrialResult =
   | ({ readonly kind: "tried" } & MigrationSummary)
-  | { readonly kind: "skipped"; readonly because: string }
+  | { readonly kind: "skipped"; readonly because: string; readonly lacksMemory?: true }
 
 /** `rollout`: the first whose migration the data does not have. `release`: the one that was serving. */
 export type SnapshotOrigin = {

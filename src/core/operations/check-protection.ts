@@ -147,7 +147,7 @@ export function recordCheck(
   switch (outcome.kind) {
     case "postponed":
       return without(
-        `server ${server} is running a release command, a copy or a restore`,
+        `server ${server} is running a release command, a copy or a restore, or has too little free memory`,
         at + intervals.postponed,
       )
     case "failed":

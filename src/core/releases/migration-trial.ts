@@ -30,7 +30,12 @@ function findingsWithRules(app: Application, rollout: Rollout): readonly Migrati
       because: `was not fully tried, and in rollout ${foundIn.number} it ${finding.because}`,
     }))
   const isWaived = acceptedChanges(app, rollout).includes(untriedEntry)
-  const unchecked = isWaived ? [] : [...earlier, ...missingSnapshot(result, rollout.snapshot?.failure)]
+  // Unlike other obstacles, a lack of memory comes and goes, so nobody has been told that trials are impossible.
+  const missing =
+    result.kind === "skipped" && result.lacksMemory
+      ? [migrationFinding("unprotected", "", `was not tried, because ${result.because}`)]
+      : missingSnapshot(result, rollout.snapshot?.failure)
+  const unchecked = isWaived ? [] : [...earlier, ...missing]
   return [...found, ...unchecked]
 }
 

@@ -178,6 +178,20 @@ it("waits for an acceptance when the trial and the snapshot fail, and says that 
   expect(notices().at(-1)).toContain("Not checked: migration (not tried")
 })
 
+it("does not migrate after a trial that lacked memory until that is accepted, and then takes a snapshot", () => {
+  const { end, live, status, accept, jobs, save } = trying()
+  end({ kind: "failed", because: "only 90 MB are free", lacksMemory: true })
+  expect([live(), jobs()]).toEqual(["a1", []])
+  expect(status()).toMatchObject({
+    name: "Halted",
+    sentence: expect.stringContaining("its migration was not tried, because only 90 MB are free"),
+    action: expect.stringContaining("'migration unprotected'"),
+  })
+  accept("migration unprotected")
+  save()
+  expect(live()).toBe("b2")
+})
+
 describe("a finding that nobody has accepted", () => {
   const withGap = { ...tried("unknown"), gaps: ["only the schema was tried"] } as JobOutcome
 

@@ -130,7 +130,7 @@ function mayMigrate(draft: Draft, rollout: Rollout): boolean {
   return false
 }
 
-/** A job that failed says nothing about the release, which continues if the other one protects it. */
+/** A job that failed says nothing about the release. `migrationFindings` decides whether it may continue. */
 function endCopyJob(draft: Draft, id: JobId, outcome: JobOutcome): void {
   for (const rollout of draft.state.regions.flatMap((region) => activeIn(draft.state, region) ?? [])) {
     const job = copyJobOf(rollout)
@@ -154,8 +154,11 @@ export function snapshotResultOf(outcome: JobOutcome): Partial<SnapshotResult> {
 }
 
 function endTrial(draft: Draft, { number }: Rollout, outcome: JobOutcome): void {
-  const result =
-    outcome.kind === "tried" ? outcome : ({ kind: "skipped", because: failureOf(outcome) } as const)
+  const lacksMemory = outcome.kind === "failed" && outcome.lacksMemory
+  const result: MigrationTrialResult =
+    outcome.kind === "tried"
+      ? outcome
+      : { kind: "skipped", because: failureOf(outcome), ...(lacksMemory && { lacksMemory }) }
   draft.conclude({ type: "migration-trial-ended", rollout: number, result }, describeTrial(result))
 }
 

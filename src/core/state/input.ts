@@ -271,7 +271,8 @@ export type JobOutcome =
   | ({ readonly kind: "explored" } & ExplorationSummary)
   | ({ readonly kind: "tried" } & MigrationSummary)
   | ({ readonly kind: "snapshots" } & SnapshotResult)
-  | { readonly kind: "failed"; readonly because: string }
+  /** `lacksMemory`: a check was skipped or stopped, because the server had too little. */
+  | { readonly kind: "failed"; readonly because: string; readonly lacksMemory?: true }
 
 export type ServerStatus = {
   readonly server: ServerName

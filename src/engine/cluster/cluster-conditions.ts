@@ -11,6 +11,7 @@ import { placesOf, poolOf, stableIn } from "../../core/state/places.ts"
 import { regionPolicy } from "../../core/state/rollout.ts"
 import { backupProblem, onServer } from "../../core/status/backups.ts"
 import { unkeptFilesCondition } from "../../core/status/unkept-files.ts"
+import { lackOfMemory } from "../../lib/free-memory.ts"
 import type { Agent } from "../../ports/agent.ts"
 import type { ConditionSet } from "../condition-set.ts"
 import { type ClusterView, certificateProblemsIn } from "./cluster-view.ts"
@@ -144,13 +145,15 @@ export const certificateConditions = (
     })),
   )
 
-/** The builds and tests that wait for a slot. Other applications' jobs are counted but not named. */
+/** The builds and tests that wait for a slot or for memory. Other applications' jobs are counted but not named. */
 export const queueConditions = (app: AppName, cluster: ClusterView): readonly Condition[] =>
   [...cluster.servers.values()].flatMap(({ server, jobs }) =>
     jobs.flatMap(({ id, app: owner, queued }): readonly Condition[] => {
       if (owner !== app || !queued) return []
       const running = queued.running === 1 ? "1 job" : `${queued.running} jobs`
-      const message = `it is number ${queued.ahead + 1} in the queue of server ${server}, which is running ${running}`
+      const message = queued.memory
+        ? `${lackOfMemory(queued.memory.needed, queued.memory.free)} on server ${server}`
+        : `it is number ${queued.ahead + 1} in the queue of server ${server}, which is running ${running}`
       return [{ kind: "job-queued", job: id, message }]
     }),
   )

@@ -115,6 +115,9 @@ export function capacityIn(
         instances.flatMap(({ id, memory }) => (memory === undefined ? [] : [[id, memory] as const])),
       ),
     ),
+    memoryWaits: seen.flatMap(({ server, jobs }) =>
+      jobs.flatMap(({ id, queued }) => (queued?.memory ? [{ ...queued.memory, server, job: id }] : [])),
+    ),
     failing: Object.fromEntries(
       ofKind(conditions, "start-failed").map(({ instance, message }) => [instance, message]),
     ),

@@ -2,6 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process"
 import { existsSync } from "node:fs"
 import type { Readable, Writable } from "node:stream"
 import { lowerSessionPriority, lowPriority } from "../../agent/low-priority.ts"
+import { firstVictim } from "../../lib/first-victim.ts"
 import type { ProgramEnd } from "./program-server.ts"
 
 export type ToolOptions = {
@@ -22,13 +23,17 @@ export type Tool = {
 const setpriv = ["/usr/bin/setpriv", "/bin/setpriv"].find(existsSync)
 const endsWithParent = setpriv === undefined ? [] : [setpriv, "--pdeathsig", "KILL"]
 
-/** Starts a program at a low priority. It is killed when the signal is aborted or this process dies. */
+/** Starts a program at a low priority for CPU and memory. It is killed when the signal is aborted or this process dies. */
 export function startTool(
   argv: readonly string[],
   { env = {}, isUrgent, signal }: ToolOptions,
 ): Tool & { readonly child: ChildProcessWithoutNullStreams } {
   signal.throwIfAborted()
-  const [file = "", ...args] = [...endsWithParent, ...(isUrgent ? [] : lowPriority), ...argv]
+  const [file = "", ...args] = [
+    ...endsWithParent,
+    ...(isUrgent ? [] : [...firstVictim, ...lowPriority]),
+    ...argv,
+  ]
   const child = spawn(file, args, { cwd: "/", env, detached: true, signal, killSignal: "SIGKILL" })
   if (!isUrgent) lowerSessionPriority(child)
   child.stdin.on("error", () => undefined)

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { homedir } from "node:os"
 import { extname, join } from "node:path"
+import { firstVictim } from "../../lib/first-victim.ts"
 import type { Compute, ComputeSpec, InstanceSockets, RunningInstance } from "../../ports/compute.ts"
 import type { Fence } from "../../ports/router.ts"
 
@@ -45,7 +46,7 @@ export class Supervisor {
 
   /** `prefix`: the command that isolates it. */
   constructor(dir: string, prefix: readonly string[]) {
-    const [file = "", ...args] = [...prefix, ...commandOf("supervisor-main"), dir]
+    const [file = "", ...args] = [...firstVictim, ...prefix, ...commandOf("supervisor-main"), dir]
     // An application that runs as the same user can read this environment.
     const env = { PATH: process.env.PATH, HOME: homedir() }
     const stdio = ["ignore", "ignore", "pipe", "ipc"] as const

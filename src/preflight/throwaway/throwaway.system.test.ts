@@ -147,3 +147,11 @@ it.skipIf(!engine)("starts a service from its image if its program is not instal
   expect((await outputOf(redisPing, { name: "redis" }, engine?.socket)).output).toBe("+PONG")
   expect(engine?.command("ps", "--all", "--quiet")).toBe("")
 })
+
+it.skipIf(lacks("postgresql"))("makes its instances and servers the kernel's first victims", async () => {
+  const { output } = await outputOf(
+    `cat /proc/self/oom_score_adj; psql '${connectionStandIn("postgresql", "url")}' -Atc "select pg_read_file('/proc/self/oom_score_adj')"`,
+    { name: "postgresql" },
+  )
+  expect(output.split("\n")).toEqual(["1000", "1000"])
+})

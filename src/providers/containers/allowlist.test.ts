@@ -115,3 +115,9 @@ it("containers are read-only except for a tmpfs, unprivileged and resource-limit
     },
   })
 })
+
+it("makes only the container of a throwaway environment the kernel's first victim", () => {
+  const throwaway = bodyOf(good, "127.0.0.1", {}, [], good.image, { networkOf: "gateway" })
+  expect(throwaway).toHaveProperty("HostConfig.OomScoreAdj", 1_000)
+  expect(bodyOf(good, "127.0.0.1", {})).not.toHaveProperty("HostConfig.OomScoreAdj")
+})

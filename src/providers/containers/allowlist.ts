@@ -1,6 +1,7 @@
 import { randomInt } from "node:crypto"
 import { Type } from "typebox"
 import { Value } from "typebox/value"
+import { firstVictimScore } from "../../lib/first-victim.ts"
 import { type ContainerSpec, containerUid } from "../../ports/containers.ts"
 import { SessionFields } from "../../ports/session-schemas.ts"
 
@@ -194,6 +195,8 @@ export const bodyOf = (
     PidsLimit: pidsLimitOf(spec),
     Memory: spec.memory,
     MemorySwap: spec.memory,
+    // Only the containers of a throwaway environment share a network.
+    ...(networkOf && { OomScoreAdj: firstVictimScore }),
     NanoCpus: Math.round(spec.cpus * 1e9),
     ...(spec.network && { NetworkMode: spec.network }),
     ...(networkOf ? { NetworkMode: `container:${networkOf}` } : { PortBindings: publishedOf(spec, host) }),

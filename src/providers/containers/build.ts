@@ -5,6 +5,7 @@ import { createInterface } from "node:readline"
 import type { Readable } from "node:stream"
 import type { Digest } from "../../core/model/ids.ts"
 import { parseDockerfile } from "../../lib/dockerfile.ts"
+import { machineMemory, megabyte } from "../../lib/free-memory.ts"
 import type { BuildVariables } from "../../ports/builder.ts"
 import type { ImageSpec } from "../../ports/containers.ts"
 import { BuildLine, digestOf, InspectedImage, isImageReference, read } from "./api-schemas.ts"
@@ -18,8 +19,7 @@ import { needsBuildKit, traceReader, withBuiltInSyntax } from "./buildkit.ts"
 import { EngineApi } from "./engine-api.ts"
 import { EngineRefused, open } from "./wire.ts"
 
-/** The memory limit of a build; one that needs more is stopped. */
-const memory = 4 * 1024 ** 3
+const buildMemory = { least: 256 * megabyte, most: 4_096 * megabyte }
 /** A tenth of a container's default weight. */
 const lowPriority = { cpushares: "102" }
 
@@ -206,5 +206,11 @@ const query = (epochSeconds: number | undefined): Readonly<Record<string, string
   ...(epochSeconds !== undefined && { timestamp: String(epochSeconds) }),
   rm: "true",
   forcerm: "true",
-  memory: String(memory),
+  memory: String(memoryLimit()),
 })
+
+/** An engine cannot make a build the kernel's first victim, so a build is stopped before it has used all that is free. */
+function memoryLimit(): number {
+  const { free = buildMemory.most, freeSwap = 0 } = machineMemory() ?? {}
+  return Math.max(buildMemory.least, Math.min(buildMemory.most, free + freeSwap))
+}

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto"
 import { Type } from "typebox"
+import { firstVictimScore } from "../../lib/first-victim.ts"
 import { type BindMount, bindOf, type SharedNetwork } from "./allowlist.ts"
 import { Created, Listed } from "./api-schemas.ts"
 import { ownerLabel } from "./docker.ts"
@@ -8,7 +9,7 @@ import { pullImage } from "./registry.ts"
 import { demultiplex, open } from "./wire.ts"
 
 type Variables = Readonly<Record<string, string>>
-type Creation = Readonly<Record<string, unknown>> & { readonly Image: string }
+type Creation = Readonly<Record<string, unknown>> & { readonly Image: string; readonly HostConfig: object }
 
 export type SidecarSpec = {
   /** A digest, or a name with a tag, which is pulled if the engine lacks it. */
@@ -150,7 +151,12 @@ export class Sidecars {
       // No instance has a dot in its name.
       query: { name: `immunity-${this.#owner}.${randomBytes(4).toString("hex")}` },
       signal: soon(),
-      body: { ...spec, Labels: { [ownerLabel]: this.#owner }, Healthcheck: { Test: ["NONE"] } },
+      body: {
+        ...spec,
+        HostConfig: { ...spec.HostConfig, OomScoreAdj: firstVictimScore },
+        Labels: { [ownerLabel]: this.#owner },
+        Healthcheck: { Test: ["NONE"] },
+      },
     })
   }
 }

@@ -5,11 +5,13 @@ import { findBrowser, installBrowser } from "../../browser/find-browser.ts"
 import { describeExploration } from "../../core/exploration/describe.ts"
 import { type Built, explorationSpec } from "../../core/exploration/spec.ts"
 import { type ExplorationReport, explorationRules } from "../../core/model/exploration.ts"
+import { memoryNeeded } from "../../core/model/job-memory.ts"
 import type { ExplorePolicy, Policy } from "../../core/model/policy.ts"
 import { engineSocket } from "../../installation/local-providers.ts"
 import { dataDir } from "../../lib/api-client.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import { lackOfMemory } from "../../lib/free-memory.ts"
 import { line, print, safe } from "../../lib/terminal.ts"
 import { explore } from "../../preflight/exploration/explore.ts"
 import { unreachableVariables } from "../../preflight/throwaway/declared-services.ts"
@@ -30,6 +32,9 @@ export async function compare(baseName: string, headName: string, options: Compa
   const browser = findBrowser()
   if ("problem" in browser)
     throw new Stop(exit.undecided, `nothing was compared: ${browser.problem}; ${installBrowser}`)
+  const lack = lackOfMemory(memoryNeeded("exploration"))
+  if (lack !== undefined)
+    throw new Stop(exit.undecided, `nothing was compared: ${lack}; use a larger machine`)
   const policies = await policiesOf(base, head, options.config)
   const startedAt = performance.now()
   const progress = (text: string): void =>

@@ -309,7 +309,13 @@ async function application(
     const findings = view.problems
       // It is checked again, and reported with its advice.
       .filter(({ kind }) => kind !== "protection-missing")
-      .map(({ part, problem }): Diagnosis => ({ about: app, state: "problem", says: `${part}: ${problem}` }))
+      .map(
+        ({ kind, part, problem, informational }): Diagnosis => ({
+          about: app,
+          state: kind === "intervention" && informational ? "note" : "problem",
+          says: `${part}: ${problem}`,
+        }),
+      )
     if (view.backup)
       findings.push({
         about: app,

@@ -1,8 +1,10 @@
 import { join } from "node:path"
 import { artifactFolder } from "../../../agent/artifacts.ts"
+import { memoryNeeded } from "../../../core/model/job-memory.ts"
 import { nodeVariable } from "../../../core/model/node-variable.ts"
 import type { Policy } from "../../../core/model/policy.ts"
 import { dataDir } from "../../../lib/api-client.ts"
+import { lackOfMemory } from "../../../lib/free-memory.ts"
 import { throwawayFolder } from "../../../preflight/throwaway/folder.ts"
 import { Builds } from "../../../preflight/throwaway/runner/builds.ts"
 import { openThrowaway, openUnisolated } from "../../../preflight/throwaway/throwaway.ts"
@@ -56,6 +58,8 @@ const usualPaths: readonly string[] =
 
 /** Runs a plan in a temporary copy of the project, and corrects it until it works or something is missing. */
 export async function runTrial(plan: Plan, options: TrialOptions): Promise<Result> {
+  const lack = lackOfMemory(memoryNeeded("build"))
+  if (lack !== undefined) return { kind: "untried", plan, because: lack }
   await using temporary = throwawayFolder()
   try {
     return await new Trial(temporary.dir, plan, options).run()

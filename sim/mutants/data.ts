@@ -53,8 +53,8 @@ export const dataMutants: readonly Mutant[] = [
       inDefaults('"snapshot":["failed"'),
     ],
     "data: a trial that fails refutes an earlier finding": [
-      "[...earlier, ...missingSnapshot(",
-      "[...missingSnapshot(",
+      "[...earlier, ...missing]",
+      "[...missing]",
       { scenario: "the trial of a halted commit fails after a rotation" },
     ],
   }),

@@ -121,6 +121,7 @@ export const computeRules: readonly ComputeRule[] = [
       await world.get("papi-prod-1", "/")
       await world.stop("papi-prod-1", 200)
       assert.equal((await world.inspect("papi-prod-1")).state, "ended")
+      assert.notEqual(world.compute.wasKilled?.("papi-prod-1"), false)
     },
   },
   {

@@ -6,6 +6,7 @@ import { rollbackPlan } from "../src/api/views/rollback-plan.ts"
 import { keysThatChange } from "../src/api/views/rollback-settings.ts"
 import { readPolicy } from "../src/config/read-policy.ts"
 import { addressConditions } from "../src/core/conditions/addresses.ts"
+import { previewPolicy } from "../src/core/operations/preview.ts"
 import { release, served, setKey, unlockAll } from "../src/testing/core-scenarios.ts"
 
 const read = (keys) =>
@@ -219,4 +220,15 @@ it.each([
 ])("%j with %j is refused", (keys, top, message) => {
   const { problems } = read({ start: "node server.js", regions: [{ name: "prod", ...keys }], ...top })
   expect(problems.map((problem) => problem.message).join("\n")).toContain(message)
+})
+
+it("tells instances their host name, also in a preview", () => {
+  const policy = policyWith({ host: ["*.a.test", "a.test"] }, { previews: { host: "*.preview.test" } })
+  const hostIn = (one) =>
+    served(one)
+      .wants()
+      .find(({ kind }) => kind === "start-instance").instance.run.env.IMMUNITY_HOST
+  expect(hostIn(policy)).toBe("a.test")
+  expect(hostIn(previewPolicy(policy, "papi-fix", { of: "papi", until: 0 }))).toBe("fix.preview.test")
+  expect(hostIn(policyWith({ listen: 8102 }))).toBeUndefined()
 })

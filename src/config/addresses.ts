@@ -28,8 +28,10 @@ export const addressesOf = ({
   redirect,
   paths,
   password,
-}: RegionFile): Pick<RegionPolicy, "hosts" | "redirects" | "paths" | "password"> => ({
-  ...(host === undefined ? {} : { hosts: hostsOf(host) }),
+}: RegionFile): Pick<RegionPolicy, "hosts" | "mainHost" | "redirects" | "paths" | "password"> => ({
+  ...(host === undefined
+    ? {}
+    : { hosts: hostsOf(host), mainHost: hostsOf(host).find((one) => !isWildcard(one)) }),
   ...(redirect === undefined ? {} : { redirects: hostsOf(redirect) }),
   ...(paths && { paths: pathsOf(paths, region) }),
   ...(password === undefined ? {} : { password }),

@@ -33,9 +33,18 @@ export function instanceSpec(
     region,
     release: release.id,
     digest: release.digest,
-    run: withRuntime(release, run.services ? withServicesIn(region, release, run) : run),
+    run: withHost(
+      region,
+      release,
+      withRuntime(release, run.services ? withServicesIn(region, release, run) : run),
+    ),
     ...configuration,
   }
+}
+
+function withHost(region: RegionName, { policy }: Release, run: RunPolicy): RunPolicy {
+  const host = policy.regions.find(({ name }) => name === region)?.mainHost
+  return host === undefined ? run : { ...run, env: { IMMUNITY_HOST: host, ...run.env } }
 }
 
 function withServicesIn(region: RegionName, release: Release, { services: _, ...run }: RunPolicy): RunPolicy {

@@ -293,6 +293,8 @@ export type RegionPolicy = {
   readonly listen: string
   /** The route's host names on the shared listeners. */
   readonly hosts?: readonly string[] | undefined
+  /** Its instances get this as IMMUNITY_HOST. Absent in older policies, whose running instances must not change. */
+  readonly mainHost?: string | undefined
   /** Host names that are redirected to the first of `hosts`. */
   readonly redirects?: readonly string[] | undefined
   readonly paths?: readonly PathPolicy[] | undefined

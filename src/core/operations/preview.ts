@@ -32,7 +32,7 @@ export function previewPolicy(policy: Policy, app: string, { of }: Preview): Pol
             servers: first.servers.slice(0, 1),
             size: 1,
             listen: "127.0.0.1:0",
-            ...(host === undefined ? {} : { hosts: [host] }),
+            ...(host === undefined ? {} : { hosts: [host], mainHost: host }),
             ...(first.paths && { paths: first.paths }),
             production: false,
             tests: first.tests,

@@ -41,7 +41,12 @@ export type ControllerOptions = {
 }
 
 /** The shared listen addresses for host-based routing; undefined disables one. */
-export type SharedAddresses = { readonly http: string | undefined; readonly https: string | undefined }
+export type SharedAddresses = {
+  readonly http: string | undefined
+  readonly https: string | undefined
+  /** The listeners that also use their port on all IPv6 interfaces, where the machine allows that. */
+  readonly ipv6?: readonly string[]
+}
 
 /** Milliseconds without a command until every ready member of a group receives traffic. */
 const unattendedAfter = 10_000
@@ -329,17 +334,27 @@ export class Controller {
         ? []
         : [{ route: formerListenerOf(route), listen, port: undefined, isOptional: true }],
     )
-    const { http, https } = this.#shared
+    const { http, https, ipv6 = [] } = this.#shared
     const hosts = hostsOf(routingState)
-    const shared = { port: undefined, shared: true }
-    return [
-      ...own,
+    const ofHosts = { port: undefined, shared: true }
+    const shared = [
       ...(http !== undefined && hosts.length > 0
-        ? [{ ...shared, route: "http", listen: http, plain: true }]
+        ? [{ ...ofHosts, route: "http", listen: http, plain: true }]
         : []),
-      ...(https !== undefined && this.#hasHttps(hosts) ? [{ ...shared, route: "https", listen: https }] : []),
-      ...former,
+      ...(https !== undefined && this.#hasHttps(hosts)
+        ? [{ ...ofHosts, route: "https", listen: https }]
+        : []),
     ]
+    const overIpv6 = shared
+      .filter(({ route }) => ipv6.includes(route))
+      .map((one) => ({
+        ...one,
+        route: `${one.route}6`,
+        listen: `[::]:${portOf(one.listen)}`,
+        isOptional: true,
+        ipv6Only: true,
+      }))
+    return [...own, ...shared, ...overIpv6, ...former]
   }
 
   #hasHttps(hosts: readonly string[]): boolean {

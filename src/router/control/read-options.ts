@@ -119,6 +119,7 @@ export function readOptions(options: RouterOptions): ReadOptions {
     shared: {
       http: sharedAddress("--http", options.http ?? ":80"),
       https: sharedAddress("--https", options.https ?? ":443"),
+      ipv6: (["http", "https"] as const).filter((name) => options[name] === undefined),
     },
     deadMan: deadMan === undefined ? undefined : milliseconds("--dead-man", deadMan),
     metrics: metrics === undefined ? undefined : addressOf("--metrics", metrics),

@@ -17,8 +17,10 @@ export type WantedListener = {
   readonly plain?: boolean
   /** Serves every route that has host names; while it cannot be opened, all others are. */
   readonly shared?: boolean
-  /** It is left out if its address is in use. */
+  /** It is left out if it cannot be opened. */
   readonly isOptional?: boolean
+  /** Leaves IPv4 on the same port to another listener. */
+  readonly ipv6Only?: boolean
 }
 
 type Listener = {
@@ -172,7 +174,8 @@ export class Listeners {
         this.#connected(socket, listener),
       )
       try {
-        if (!inherited) listener.address = formatAddress({ host, port: await bind(server, host, attempt) })
+        if (!inherited)
+          listener.address = formatAddress({ host, port: await bind(server, host, attempt, want.ipv6Only) })
         server.on("error", () => undefined)
         return listener
       } catch (error) {
@@ -246,10 +249,10 @@ const serves = (listener: Listener, { route, listen, shared = false }: WantedLis
   (!isSecure || listener.shared === shared) &&
   (listener.address === listen || (listener.listen === listen && listener.route === route))
 
-function bind(server: Server, host: string, port: number): Promise<number> {
+function bind(server: Server, host: string, port: number, ipv6Only = false): Promise<number> {
   return new Promise((resolve, reject) => {
     server.once("error", reject)
-    server.listen({ host, port, backlog: 1_024 }, () => {
+    server.listen({ host, port, ipv6Only, backlog: 1_024 }, () => {
       server.removeListener("error", reject)
       const address = server.address()
       resolve(typeof address === "object" && address ? address.port : port)

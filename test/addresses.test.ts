@@ -121,6 +121,27 @@ describe("a rollback", () => {
     expect(addressConditions(world.state, [])).toEqual([])
   })
 
+  it("does not keep a name that the router has refused, but those that served before it", () => {
+    const world = moved()
+    world.faults = { takenHost: "taken.test" }
+    release(world, "c3", policyWith({ host: "taken.test" }))
+    expect([world.stableRelease("prod").slice(0, 2), routeOf(world).hosts]).toEqual(["c3", ["taken.test"]])
+    world.dispatch({ type: "rollback-app", to: "a100", reason })
+    world.settle()
+    expect([world.stableRelease("prod").slice(0, 2), routeOf(world).hosts]).toEqual([
+      "a1",
+      ["new.test", "old.test"],
+    ])
+  })
+
+  it("is not needed to correct a name that the router has refused", () => {
+    const world = served(policyWith({ host: "old.test" }))
+    world.faults = { takenHost: "taken.test" }
+    release(world, "b2", policyWith({ host: "taken.test" }))
+    release(world, "c3", policyWith({ host: "new.test" }))
+    expect([world.stableRelease("prod").slice(0, 2), routeOf(world).hosts]).toEqual(["c3", ["new.test"]])
+  })
+
   it("keeps the built-in router for a host name that HAProxy cannot serve", () => {
     const world = served(policyWith({ listen: 8102 }, { router: "haproxy" }))
     release(world, "b2", policyWith({ listen: 8102, host: "new.test" }))

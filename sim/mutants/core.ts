@@ -376,8 +376,8 @@ export const coreMutants: readonly Mutant[] = [
       { needs: ['"suse"'] },
     ],
     "a pool that was left keeps its place": [
-      "withStable(app, region, event.to)",
-      "withStable(app, region, region.stable)",
+      "stable: event.to,",
+      "stable: region.stable,",
       { needs: ['"order":"rollback"'], scenario: "a person takes a success back" },
     ],
     "what happened to a rollout that is forgotten breaks the fold": [

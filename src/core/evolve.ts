@@ -42,7 +42,6 @@ import { alertsAfter } from "./state/alerts.ts"
 import type { Application, Region } from "./state/application.ts"
 import type { Recorded } from "./state/events.ts"
 import { runningIn } from "./state/places.ts"
-import { withStable } from "./state/region-addresses.ts"
 import { type Rollout, regionPolicy, terminal } from "./state/rollout.ts"
 
 /** The state after an event. Total: it never refuses and decides nothing. */
@@ -98,13 +97,20 @@ function happened(app: Application, recorded: Recorded): Application {
       return cleared(app, at)
     case "region-removed":
       return withoutEmpty(
-        inRegion(retireServices(app, event.region), event.region, ({ restore: _, ...region }) => ({
-          ...withStable(app, region, undefined),
-          kept: [],
-          active: undefined,
-          removed: true,
-        })),
+        inRegion(
+          retireServices(app, event.region),
+          event.region,
+          ({ restore: _, addressedBy: _addressedBy, ...region }) => ({
+            ...region,
+            stable: undefined,
+            kept: [],
+            active: undefined,
+            removed: true,
+          }),
+        ),
       )
+    case "addresses-served":
+      return inRegion(app, event.region, (region) => ({ ...region, addressedBy: event.pool }))
     case "addresses-withdrawn":
       return app
     case "app-shared": {
@@ -508,10 +514,10 @@ function abortStarted(
     : app
   return inRegion(counted, rollout.region, (region) => {
     if (region.stable !== event.rollout) return region
-    const { restore: _, ...rest } = withStable(app, region, event.to)
+    const { restore: _, ...rest } = region
     // Pools that a rollback skips are newer than its target.
     const kept = region.kept.slice(event.to === undefined ? 0 : region.kept.indexOf(event.to) + 1)
-    return { ...rest, kept, active: event.rollout }
+    return { ...rest, stable: event.to, kept, active: event.rollout }
   })
 }
 
@@ -519,7 +525,8 @@ function succeeded(app: Application, number: RolloutNumber): Application {
   const rollout = app.rollouts[number]
   if (!rollout) return app
   return inRegion(app, rollout.region, (region) => ({
-    ...withStable(app, region, number),
+    ...region,
+    stable: number,
     active: undefined,
     policy: regionPolicy(rollout),
     kept: [region.stable, ...region.kept]

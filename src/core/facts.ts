@@ -14,6 +14,7 @@ import type { JobId } from "./model/ids.ts"
 import { repeatedJob } from "./model/test-jobs.ts"
 import { unreachable } from "./model/unreachable.ts"
 import { followCertificates } from "./operations/certificates.ts"
+import { followAddresses } from "./operations/follow-addresses.ts"
 import { followSchedules } from "./operations/follow-schedules.ts"
 import { branchRewritten, checksReported, commitSeen, sourceRead } from "./operations/follow-source.ts"
 import { awaitWriters, endSnapshotRestore } from "./operations/restore-snapshot.ts"
@@ -66,6 +67,7 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       )
       draft.responding = new Set(fact.servers.map(({ server }) => server))
       for (const region of draft.state.regions) weights(draft, region, fact.servers)
+      for (const region of draft.state.regions) followAddresses(draft, region, fact.servers)
       for (const server of fact.servers) observed(draft, server)
       abandonReleaseCommand(draft, fact.servers)
       abandonRuns(draft, fact.servers)

@@ -3,7 +3,7 @@ import { type RoutePassword, valuesIn } from "./model/configuration.ts"
 import type { Application, Region } from "./state/application.ts"
 import type { RouteSpec } from "./state/effects.ts"
 import { routeName } from "./state/input.ts"
-import { addressesOf, servingRollout } from "./state/region-addresses.ts"
+import { addressesOf } from "./state/region-addresses.ts"
 
 type RouteAddresses = Pick<
   RouteSpec,
@@ -57,11 +57,14 @@ export function routePaths(
   }
 }
 
-/** A new value applies at once. A rollback to a configuration without the key keeps the value that served. */
+/** A new value applies at once. Without one, as after a rollback to before it was set, the last one that served stays. */
 function passwordOf(app: Application, region: Region, key: string | undefined): RoutePassword | undefined {
   if (key === undefined) return undefined
-  const served = app.rollouts[region.addressedBy ?? 0] ?? servingRollout(app, region)
-  const value = [app.configuration, app.releases[served?.release ?? ""]?.configuration]
+  const served = Object.values(app.rollouts).filter(
+    (rollout) => rollout.region === region.name && rollout.hadTraffic,
+  )
+  const earlier = served.reverse().map(({ release }) => app.releases[release]?.configuration)
+  const value = [app.configuration, ...earlier]
     .map((configuration) => configuration && valuesIn(configuration, region.name)[key])
     .find((found) => found !== undefined)
   return { app: app.app, key, value }

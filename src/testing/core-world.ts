@@ -28,6 +28,8 @@ export type Faults = {
   readonly slowTasks?: boolean
   /** Hooks that say no, with their reasons. */
   readonly hooks?: ReadonlyMap<string, string>
+  /** The router refuses a table with this host name. */
+  readonly takenHost?: string
   /** No instance can start: its artifact is missing, or there is no capacity. */
   readonly nothingStarts?: boolean
 }
@@ -206,6 +208,9 @@ export class CoreWorld {
             groups: managed?.groups,
             services: this.services?.list(),
             routes: server === "local" ? routes : undefined,
+            addresses: Object.fromEntries(
+              this.#routes.map(({ route, listen, hosts }) => [route, { listen, hosts }]),
+            ),
             released,
           })),
         standings: [...new Set([...this.silent.keys(), ...this.drained.keys()])].map((server) => {
@@ -306,6 +311,7 @@ export class CoreWorld {
         this.#instances.delete(effect.instance)
         return
       case "set-routes":
+        if (effect.routes.some(({ hosts }) => hosts?.includes(this.faults.takenHost ?? ""))) return
         this.#routes = effect.routes
         return
       case "call-hook": {

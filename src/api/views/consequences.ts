@@ -86,8 +86,8 @@ function settings(app: Application, rollout: Rollout): string[] {
 
 function fileSettings(app: Application, rollout: Rollout): readonly string[] {
   const region = app.regions.find(({ stable }) => stable === rollout.number)
-  const target = app.rollouts[fallbackPool(app, rollout) ?? 0]
-  return region && target ? settingConsequences(app, region, target.policy) : []
+  const target = app.releases[app.rollouts[fallbackPool(app, rollout) ?? 0]?.release ?? ""]
+  return region && target ? settingConsequences(app, region, target) : []
 }
 
 const voidWhen = ["the approval applies only to this artifact, configuration and evidence"]

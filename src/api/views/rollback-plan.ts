@@ -61,7 +61,7 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
         : `configuration keys that change: ${keys.join(", ")}${"keepConfig" in command && command.keepConfig ? "" : " (--keep-config keeps the values that are serving)"}`,
       ...regions.flatMap((region) => {
         const to = destinations.find((one) => one.region === region.name)?.release
-        return to ? settingConsequences(app, region, to.policy) : []
+        return to ? settingConsequences(app, region, to) : []
       }),
       ...(migrating
         ? releaseCommandConsequences(app, migrating, migrating.releaseCommand?.stoppedBy !== undefined, at)

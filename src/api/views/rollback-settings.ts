@@ -1,15 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
-import {
-  type Addresses,
-  afterRollback,
-  declaredAddresses,
-  lostAddresses,
-} from "../../core/model/addresses.ts"
+import { type Addresses, declaredAddresses, lostAddresses } from "../../core/model/addresses.ts"
 import type { Policy, RegionPolicy } from "../../core/model/policy.ts"
-import type { Application, Region } from "../../core/state/application.ts"
+import type { Application, Region, Release } from "../../core/state/application.ts"
 import { stableIn } from "../../core/state/places.ts"
-import { addressesOf } from "../../core/state/region-addresses.ts"
-import { regionPolicy } from "../../core/state/rollout.ts"
+import { addressesOf, addressesWith } from "../../core/state/region-addresses.ts"
 
 type Setting = (policy: Policy, region: RegionPolicy) => unknown
 
@@ -66,16 +60,19 @@ export function keysThatChange(from: Policy, to: Policy, name: string): readonly
 
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify([value]))
 
-/** What a rollback to this policy changes in a region besides its code and its configuration. */
-export function settingConsequences(app: Application, region: Region, target: Policy): readonly string[] {
+/** What a rollback to this release changes in a region besides its code and its configuration. */
+export function settingConsequences(
+  app: Application,
+  region: Region,
+  { id, policy: target }: Release,
+): readonly string[] {
   const serving = stableIn(app, region)
   const older = target.regions.find(({ name }) => name === region.name)
   if (!serving || !older) return []
   const keys = keysThatChange(serving.policy, target, region.name).map((key) => key.replace("regions[].", ""))
   const unmounted = dataOf(serving.policy).filter((path) => !dataOf(target).includes(path))
-  const newest = app.rollouts[region.addressedBy ?? 0] ?? serving
   const [now, declared] = [addressesOf(app, region), declaredAddresses(target, older)]
-  const next = afterRollback(declaredAddresses(newest.policy, regionPolicy(newest)), declared, older.servers)
+  const next = addressesWith(app, region, { release: id, policy: target })
   return [
     ...lineFor(keys, `${region.name}: keys of immunity.yaml that return to their older values`),
     ...lineFor(

@@ -43,6 +43,8 @@ export function titleOf(event: Event): string {
       return `Region ${event.region} removed: closing its route and stopping its instances`
     case "override-granted":
       return `Locks and freezes${event.region === undefined ? "" : ` of ${event.region}`} overridden until ${new Date(event.until).toISOString()}: ${event.reason}`
+    case "addresses-served":
+      return `The router serves the changed addresses of ${event.region}`
     case "addresses-withdrawn":
       return `No longer served in ${event.region}: ${event.addresses.join(", ")}`
     case "app-shared":

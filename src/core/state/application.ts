@@ -297,7 +297,7 @@ export type Region = {
   readonly policy: RegionPolicy
   /** The pool that serves; a pool is named by the rollout that created it. */
   readonly stable: RolloutNumber | undefined
-  /** While an older commit serves: the rollout of the newest commit that has served, whose addresses stay. */
+  /** The latest rollout that changed its addresses, which stay while an older commit serves. */
   readonly addressedBy?: RolloutNumber | undefined
   /** Standby pools kept for instant rollback, newest first. */
   readonly kept: readonly RolloutNumber[]

@@ -81,6 +81,8 @@ export type Event =
   | { readonly type: "app-cleared" }
   /** Its route is removed and its instances are stopped. */
   | { readonly type: "region-removed"; readonly region: RegionName; readonly reason: string }
+  /** A router has accepted the changed addresses of this pool's commit. */
+  | { readonly type: "addresses-served"; readonly region: RegionName; readonly pool: RolloutNumber }
   /** The region has begun to serve a commit whose file lacks these addresses. */
   | {
       readonly type: "addresses-withdrawn"

@@ -17,7 +17,7 @@ import type {
 } from "../model/ids.ts"
 import type { LockOutcome } from "../model/lock-outcome.ts"
 import type { MigrationSummary, SnapshotResult } from "../model/migration-trial.ts"
-import type { EarnedAction, Policy } from "../model/policy.ts"
+import type { EarnedAction, Policy, RegionPolicy } from "../model/policy.ts"
 import type { Bound, Proof } from "../model/proof.ts"
 import type { ServiceFacts } from "../model/services.ts"
 import type { SessionSpec } from "../model/session.ts"
@@ -296,6 +296,8 @@ export type ServerFacts = {
   readonly tasks?: readonly TaskFacts[] | undefined
   /** Acknowledged weights in percent, by route and pool; absent if no router responded. */
   readonly routes: Readonly<Record<string, Readonly<Record<string, number>>>> | undefined
+  /** The addresses that its router has accepted, by route. */
+  readonly addresses?: Readonly<Record<string, Pick<RegionPolicy, "listen" | "hosts">>> | undefined
   /** The application's certificate problems; absent if no router responded. */
   readonly certificates?: readonly CertificateProblem[] | undefined
   /** Ids that the router refuses forever. */

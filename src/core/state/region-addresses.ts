@@ -1,8 +1,7 @@
 import { type Addresses, afterRollback, declaredAddresses } from "../model/addresses.ts"
 import { commitOf } from "../model/configuration.ts"
-import type { RolloutNumber } from "../model/ids.ts"
 import type { Application, Region } from "./application.ts"
-import { type Rollout, regionPolicy } from "./rollout.ts"
+import { type Rollout, regionPolicy, underway } from "./rollout.ts"
 
 /** The rollout whose policy configures the region's route. */
 export function servingRollout(app: Application, { stable, active }: Region): Rollout | undefined {
@@ -14,25 +13,53 @@ export function servingRollout(app: Application, { stable, active }: Region): Ro
 export function addressesOf(app: Application, region: Region): Addresses {
   const serving = servingRollout(app, region)
   if (!serving) return declaredAddresses({}, region.policy)
-  const newer = app.rollouts[region.addressedBy ?? 0]
-  return newer
-    ? afterRollback(declaredBy(newer), declaredBy(serving), regionPolicy(serving).servers)
-    : declaredBy(serving)
+  // A router refuses a whole table for an address that is in use, which must not keep a fix or a rollback out.
+  const isRefused =
+    region.stable !== undefined && needsRouter(app, region) && hasNewAddresses(app, region, serving)
+  const accepted = isRefused ? app.rollouts[region.addressedBy ?? serving.from ?? 0] : undefined
+  return addressesWith(app, region, accepted ?? serving)
+}
+
+/** Whether a rollout has its first instances, by which time the router has responded to the addresses before it. */
+function needsRouter({ rollouts }: Application, { active = 0 }: Region): boolean {
+  const rollout = rollouts[active]
+  const phase = rollout && underway(rollout.phase)
+  return phase !== undefined && (phase.name !== "provisioning" || phase.step > 0)
+}
+
+type Served = Pick<Rollout, "release" | "policy">
+
+/** The addresses of a region while this release serves there. */
+export function addressesWith(
+  app: Application,
+  { name, addressedBy = 0, policy }: Region,
+  served: Served,
+): Addresses {
+  const own = served.policy.regions.find((region) => region.name === name) ?? policy
+  const [declared, newest] = [declaredAddresses(served.policy, own), app.rollouts[addressedBy]]
+  return newest && isOlder(app, served, newest)
+    ? afterRollback(declaredBy(newest), declared, own.servers)
+    : declared
+}
+
+/** Whether a rollout changes the addresses that were last recorded, or without a record those of an older one. */
+export function hasNewAddresses(app: Application, { name, addressedBy }: Region, rollout: Rollout): boolean {
+  return Object.values(app.rollouts).some(
+    (other) =>
+      other.region === name &&
+      other.number === (addressedBy ?? other.number) &&
+      other.policy !== rollout.policy &&
+      isOlder(app, other, rollout) &&
+      JSON.stringify(declaredBy(other)) !== JSON.stringify(declaredBy(rollout)),
+  )
 }
 
 const declaredBy = (rollout: Rollout): Addresses => declaredAddresses(rollout.policy, regionPolicy(rollout))
 
-/** The region with another stable pool. If that is of an older commit, the newer one keeps its addresses. */
-export function withStable(app: Application, region: Region, stable: RolloutNumber | undefined): Region {
-  const { addressedBy = region.stable, ...rest } = region
-  const [newest, next] = [app.rollouts[addressedBy ?? 0], app.rollouts[stable ?? 0]]
-  return { ...rest, stable, ...(newest && next && isOlder(app, next, newest) && { addressedBy }) }
-}
-
 /** By the branch's order, because a commit that was skipped can be built later. Forgotten commits are older. */
-function isOlder({ commits, releases }: Application, one: Rollout, other: Rollout): boolean {
-  const position = ({ release }: Rollout): number => commits.findIndex(({ id }) => id === commitOf(release))
-  const builtAt = ({ release }: Rollout): number => releases[release]?.builtAt ?? 0
+function isOlder({ commits, releases }: Application, one: Served, other: Served): boolean {
+  const position = ({ release }: Served): number => commits.findIndex(({ id }) => id === commitOf(release))
+  const builtAt = ({ release }: Served): number => releases[release]?.builtAt ?? 0
   return (
     commitOf(one.release) !== commitOf(other.release) &&
     (position(one) - position(other) || builtAt(one) - builtAt(other)) < 0

@@ -69,6 +69,9 @@ export function factsFor(
       jobs: tasks.map(({ id }) => id),
       tasks,
       routes,
+      addresses:
+        table &&
+        Object.fromEntries(table.routes.map(({ route, listen, hosts }) => [route, { listen, hosts }])),
       certificates: seen.router && certificateProblemsIn(app.app, seen.router),
       released: agents.get(seen.server)?.instancesOnly ? letGo : (seen.router?.released ?? []),
     }

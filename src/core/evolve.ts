@@ -261,6 +261,7 @@ function happened(app: Application, recorded: Recorded): Application {
           message: event.message,
           ...(event.page && { page: event.page }),
           ...(event.keyHash && { keyHash: event.keyHash }),
+          ...(event.stop && { stop: true }),
         },
       }))
     case "maintenance-ended":

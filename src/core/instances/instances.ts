@@ -2,7 +2,7 @@ import type { Draft } from "../evolve/draft.ts"
 import type { InstanceId } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import type { Group, Instance, Region } from "../state/application.ts"
-import { isReplacingData } from "../state/data-jobs.ts"
+import { isReplacingData, isStopped } from "../state/data-jobs.ts"
 import { groupsIn, originalOf, poolsIn, runningIn } from "../state/places.ts"
 import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
 import { cannotStart, isBackingOff } from "../state/restarts.ts"
@@ -56,6 +56,7 @@ function keepGroup(draft: Draft, name: Region["name"], rollout: Rollout, type: s
 
 function whyUnneeded({ state }: Draft, rollout: Rollout): string {
   if (isReplacingData(state, rollout.region)) return "a snapshot is being restored"
+  if (isStopped(state, rollout.region)) return "an operator stopped the region"
   return isShutDown(rollout)
     ? "an experiment tests whether the region recovers without it"
     : "another instance takes over its work"

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest"
-import { active, oneRegion, release, served } from "../../testing/core-scenarios.ts"
+import { active, oneRegion, release, running, served } from "../../testing/core-scenarios.ts"
+import { statusOf } from "../status/status.ts"
 
 it("neither fails nor passes a release, whose analysis starts again afterwards", () => {
   const world = served(oneRegion())
@@ -39,4 +40,28 @@ it("refuses a bypass that the router cannot provide", () => {
   expect(world.dispatch({ type: "start-maintenance", keyHash: "ab", reason: "upgrade" })).toMatchObject({
     refused: { code: "not-allowed" },
   })
+})
+
+it("stops everything on request without an outage, and starts it again with the commit that waited", () => {
+  const policy = oneRegion({ processes: [{ name: "worker", start: "work", size: 1 }] })
+  const world = served(policy)
+  release(world, "b2", policy)
+  const before = world.events.length
+  world.dispatch({ type: "start-maintenance", stop: true, reason: "off season" })
+  world.settle()
+  release(world, "c3", policy)
+  world.turn(86_400_000)
+  world.settle()
+  expect([running(world), active(world, "prod")?.phase.name]).toEqual([[], "queued"])
+  expect(statusOf({ app: world.state, conditions: [], at: world.now }).name).toBe("Maintenance")
+  expect(world.events.slice(before).filter(({ event }) => /crash|alert|locked/.test(event.type))).toEqual([])
+
+  world.dispatch({ type: "start-maintenance", reason: "warm up" })
+  world.settle()
+  expect(running(world)).toContain("web b2")
+  const again = world.dispatch({ type: "start-maintenance", stop: true, reason: "again" })
+  expect(again.refused?.message).toContain("in progress")
+  world.dispatch({ type: "end-maintenance", reason: "season" })
+  world.allTheWay()
+  expect(world.stableRelease("prod")).toMatch(/^c3/)
 })

@@ -26,6 +26,12 @@ export function startMaintenance(draft: Draft, command: StartCommand): Refusal |
         "not-allowed",
         `${region.name} uses router: ${router}, which supports neither a custom maintenance page nor a bypass; use --message instead`,
       )
+    const active = activeIn(draft.state, region)
+    if (command.stop && active && active.phase.name !== "queued")
+      return refuse(
+        "wrong-phase",
+        `rollout ${active.number} is in progress in ${region.name}; wait for it, or end it with: immunity rollback ${draft.state.app}#${active.number}`,
+      )
     draft.add(
       { type: "maintenance-started", region: region.name, ...settingsOf(command, region.maintenance) },
       command.reason,
@@ -39,7 +45,12 @@ function settingsOf(command: StartCommand, current: Maintenance | undefined) {
   const isKeyAlone = command.keyHash !== undefined && (command.message ?? command.page) === undefined
   const { message, page } = isKeyAlone && current ? current : command
   const keyHash = command.keyHash ?? current?.keyHash
-  return { message: message?.trim() || defaultMessage, ...(page && { page }), ...(keyHash && { keyHash }) }
+  return {
+    message: message?.trim() || defaultMessage,
+    ...(page && { page }),
+    ...(keyHash && { keyHash }),
+    ...(command.stop && { stop: true as const }),
+  }
 }
 
 /** Without a region, it ends everywhere, except where that would serve data in an unknown state. */

@@ -47,6 +47,6 @@ function sizeProblem(process: string, size: number): string | undefined {
   if (!Number.isInteger(size) || size < 0 || size > maxima.instances)
     return `use a whole number of instances, up to ${maxima.instances}`
   if (size === 0 && process === web)
-    return "web needs at least 1 instance; to stop traffic, use immunity maintenance on"
+    return "web needs at least 1 instance; to stop the application, use immunity maintenance on --stop"
   return undefined
 }

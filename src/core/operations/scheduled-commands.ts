@@ -97,7 +97,9 @@ export function scheduleEffects(app: Application, reports: TaskReports, now: Ins
   )
   const stops = closed
     .flatMap((name) => runsIn(app, name, reports))
-    .flatMap((run) => stop(run, "a snapshot is being restored"))
+    .flatMap((run) =>
+      stop(run, isReplacingData(app) ? "a snapshot is being restored" : "its region is stopped"),
+    )
   const others = scheduledCommands(app).flatMap((command): readonly Effect[] => {
     if (closed.includes(command.region)) return []
     const series = seriesOf(app.app, command)

@@ -332,6 +332,8 @@ export type Maintenance = {
   readonly page?: string | undefined
   /** The SHA-256 of the key that lets an operator through. */
   readonly keyHash?: string | undefined
+  /** The region's instances, workers and scheduled commands do not run. */
+  readonly stop?: true | undefined
 }
 
 /** The instances of one pool and process type, which a platform creates and replaces. */

@@ -34,7 +34,10 @@ export const isReplacingData = ({ snapshotRestore: restore }: Application, regio
   restore.step !== "ended" &&
   restore.region === (region ?? restore.region)
 
-/** Whether nothing may run in a region, because its data is being replaced or is in an unknown state. */
+/** Whether nothing may run in a region: its data is being replaced or is in an unknown state, or an operator stopped it. */
 export const mustNotWrite = (app: Application, region: RegionName): boolean =>
-  (isReplacingData(app, region) && app.snapshotRestore?.step !== "restarting") ||
+  (isReplacingData(app, region) ? app.snapshotRestore?.step !== "restarting" : isStopped(app, region)) ||
   app.regions.some(({ name, uncertainRestore }) => name === region && uncertainRestore !== undefined)
+
+export const isStopped = ({ regions }: Application, region: RegionName): boolean =>
+  regions.some(({ name, maintenance }) => name === region && maintenance?.stop)

@@ -190,6 +190,7 @@ export type Event =
       readonly message: string
       readonly page?: string
       readonly keyHash?: string
+      readonly stop?: true
     }
   | { readonly type: "maintenance-ended"; readonly region: RegionName }
   // a rollout's way up

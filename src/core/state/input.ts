@@ -104,6 +104,7 @@ export type Command =
       readonly message?: string | undefined
       readonly page?: string | undefined
       readonly keyHash?: string | undefined
+      readonly stop?: boolean | undefined
       readonly reason: string
     }
   | { readonly type: "end-maintenance"; readonly region?: RegionName | undefined; readonly reason: string }

@@ -31,6 +31,7 @@ export const downRegions = ({ app, conditions }: Pick<Situation, "app" | "condit
       lacksHealthyInstance(region) &&
       !isReplacingData(app, region.name) &&
       !region.uncertainRestore &&
+      !region.maintenance?.stop &&
       !ofKind(conditions, "requests-succeeding").some((one) => one.region === region.name),
   )
 

@@ -63,7 +63,7 @@ export function maintenance({ app: state }: Situation): Description | undefined 
   const { by, reason } = closed[0]?.maintenance ?? {}
   if (by === undefined) return undefined
   return withReminder({
-    sentence: `Maintenance: ${closed.map(({ name }) => name).join(", ")} responds with a 503 page (${by}: ${reason}).`,
+    sentence: `Maintenance: ${closed.map(({ name }) => name).join(", ")} responds with a 503 page${closed.some((one) => one.maintenance?.stop) ? ", and its instances and rollouts are stopped" : ""} (${by}: ${reason}).`,
     action: `To end it, run: immunity maintenance off ${app}`,
   })
 }

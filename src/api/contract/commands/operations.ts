@@ -132,6 +132,9 @@ export const operationCommands = {
               "the SHA-256, in hexadecimal, of a random key; /.immunity/maintenance/KEY lets a browser through",
           }),
         ),
+        stop: Type.Optional(
+          Type.Boolean({ description: "also stop the instances, workers and scheduled commands" }),
+        ),
       },
       strict,
     ),
@@ -141,13 +144,16 @@ export const operationCommands = {
       usage: "maintenance on <app>",
       options: {
         page: ["--page <file>", "an HTML file to serve instead of the standard page"],
+        stop: ["--stop"],
         keyHash: ["--bypass", "print a secret link that lets a browser reach the application"],
       },
       defaults: { reason: "requested by an operator" },
     },
-    consequences: ({ region }) => [
-      `every request to ${region ?? "production"} gets a 503 page; instances and workers keep running`,
-      "releases and migrations can start, but their analysis waits until maintenance ends",
+    consequences: ({ region, stop }) => [
+      `every request to ${region ?? "production"} gets a 503 page; instances and workers ${stop ? "stop, while services keep running" : "keep running"}`,
+      stop
+        ? "releases and rollbacks wait until maintenance ends"
+        : "releases and migrations can start, but their analysis waits until maintenance ends",
     ],
     label: "Start maintenance",
     danger: "takes the region offline",

@@ -99,6 +99,6 @@ export class MemoryGuard {
   /** Without the memory that has been promised to work that is starting. */
   free(): number {
     const starting = [...this.#running].filter(({ since }) => this.#clock.mono() - since < startUp)
-    return starting.reduce((free, { needed }) => free - needed, this.#gauge.free())
+    return starting.reduce((free, { needed }) => Math.max(0, free - needed), this.#gauge.free())
   }
 }

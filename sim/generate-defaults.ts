@@ -96,6 +96,7 @@ function projectOf(chance: Chance, { init }: Story): Partial<AppPlan> {
         ...some(0.7, chance.pick("project exploration", ["explores", "explores-with-database"] as const)),
         ...some(0.2, "tests"),
         ...some(0.3, "needs-settings"),
+        ...some(0.1, "forwards-paths"),
       ]
   const migrates: readonly Trait[] = has("migrates", 0.5) ? ["migrates", ...some(0.6, "copies")] : []
   return {

@@ -18,6 +18,8 @@ const values: Values = {
   sources: [undefined],
   leftOut: [undefined, ["a proxy"]],
   examples: [undefined],
+  paths: [undefined, [{ prefix: "/api", strip: true, service: undefined, file: "vite.config.js" }]],
+  sibling: [undefined, "papi-api"],
   preset: [undefined],
   programs: [undefined, ["bin"]],
   buildLoadsSettings: [undefined],

@@ -44,6 +44,12 @@ const findings: Readonly<Record<Trait, Partial<Described>>> = {
     readsForwardedFor: true,
   },
   image: { start: { dockerfile: "Dockerfile", context: "web", target: "app" }, dataFiles: ["/app/shop.db"] },
+  "forwards-paths": {
+    paths: [
+      { prefix: "/api", strip: true, service: undefined, file: "vite.config.js" },
+      { prefix: "/files", strip: false, service: undefined, file: "vite.config.js" },
+    ],
+  },
   static: { start: { static: "dist" } },
   worker: { worker: { isSingleton: false } },
 }

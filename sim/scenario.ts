@@ -112,6 +112,8 @@ export type Trait =
   | "builds"
   | "tests"
   | "needs-settings"
+  /** The simulated users never request those paths, but its tests get a private route to each release. */
+  | "forwards-paths"
   | "image"
   | "static"
   /** It serves no HTTP. */

@@ -63,7 +63,7 @@ export class Traffic {
     const passed = now - this.#at
     this.#at = now
     if (passed <= 0) return
-    for (const route of this.#routes) if (!route.route.endsWith("/preview")) this.#serve(route, passed, now)
+    for (const route of this.#routes) if (!route.route.includes("/preview")) this.#serve(route, passed, now)
   }
 
   #serve(route: RouteSpec, passed: number, now: number): void {

@@ -4,24 +4,34 @@ import { describe, expect, it } from "vitest"
 import { descriptions, fragmentWith } from "../scripts/yaml-examples.ts"
 import { rollbackPlan } from "../src/api/views/rollback-plan.ts"
 import { keysThatChange } from "../src/api/views/rollback-settings.ts"
+import type { KeyDescription } from "../src/config/key-descriptions.ts"
 import { readPolicy } from "../src/config/read-policy.ts"
 import { addressConditions } from "../src/core/conditions/addresses.ts"
+import type { Policy } from "../src/core/model/policy.ts"
 import { previewPolicy } from "../src/core/operations/preview.ts"
 import { release, served, setKey, unlockAll } from "../src/testing/core-scenarios.ts"
+import type { CoreWorld } from "../src/testing/core-world.ts"
 
-const read = (keys) =>
-  readPolicy(JSON.stringify({ version: 1, app: "papi", ...keys }), { file: "immunity.yaml" })
+function read(keys: object): { policy?: Policy; problems?: readonly { message: string }[] } {
+  return readPolicy(JSON.stringify({ version: 1, app: "papi", ...keys }), { file: "immunity.yaml" })
+}
 
-function policyWith(region, keys = {}) {
+function policyWith(region: object, keys: object = {}): Policy {
   const result = read({ start: "node server.js", regions: [{ name: "prod", ...region }], ...keys })
   if (!result.policy) throw new Error(JSON.stringify(result.problems))
   return result.policy
 }
 
-const routeOf = (world) => world.routes().find(({ route }) => route === "papi/prod")
+function routeOf(world: CoreWorld) {
+  const found = world.routes().find(({ route }) => route === "papi/prod")
+  if (!found) throw new Error("prod has no route")
+  return found
+}
+
+const serving = (world: CoreWorld) => world.stableRelease("prod") ?? ""
 const reason = "test"
 
-function addressesIn(world) {
+function addressesIn(world: CoreWorld) {
   const { hosts = [], listen, formerListen = ":0", paths = [], trustedProxies = [] } = routeOf(world)
   const ports = [listen, formerListen].map((one) => one.split(":").at(-1)).filter((port) => port !== "0")
   return [...hosts, ...ports, ...paths.map(({ prefix }) => prefix), ...trustedProxies]
@@ -52,11 +62,13 @@ describe("a rollback", () => {
         const first = addressesIn(world)
         release(world, "b2", policyWith(newer, { run: { keep } }))
         const expected = expect.arrayContaining([...first, ...addressesIn(world)])
-        const command = isByNumber ? { type: "rollback", rollout: 2 } : { type: "rollback-app" }
+        const command = isByNumber
+          ? ({ type: "rollback", rollout: 2 } as const)
+          : ({ type: "rollback-app" } as const)
         expect(world.dispatch({ ...command, reason }).refused).toBeUndefined()
         for (let turn = 0; turn < 12; turn++) {
           world.turn()
-          const isBack = world.stableRelease("prod").startsWith("a1")
+          const isBack = serving(world).startsWith("a1")
           if (isBack) expect(addressesIn(world)).toEqual(expected)
           expect(routeOf(world).password?.key).toBe(newer.password)
         }
@@ -80,7 +92,8 @@ describe("a rollback", () => {
   }
 
   it("lists the keys and addresses that change", () => {
-    const { consequences } = rollbackPlan(moved().state, { type: "rollback-app", reason }, 0)
+    const plan = rollbackPlan(moved().state, { type: "rollback-app", reason }, 0)
+    const consequences = "consequences" in plan ? plan.consequences : []
     expect(consequences.filter((line) => /\bprod\b.*: .*: |data folders/.test(line))).toEqual([
       "prod: keys of immunity.yaml that return to their older values: run.memory, run.data",
       expect.stringMatching(/^CAREFUL: .*: uploads$/),
@@ -117,7 +130,7 @@ describe("a rollback", () => {
     world.dispatch({ type: "rollback-app", to: "a100", reason })
     world.settle()
     expect(world.state.configuration.common).toEqual({})
-    expect(routeOf(world).password.value).toEqual({ plain: "open" })
+    expect(routeOf(world).password?.value).toEqual({ plain: "open" })
     expect(addressConditions(world.state, [])).toEqual([])
   })
 
@@ -125,13 +138,10 @@ describe("a rollback", () => {
     const world = moved()
     world.faults = { takenHost: "taken.test" }
     release(world, "c3", policyWith({ host: "taken.test" }))
-    expect([world.stableRelease("prod").slice(0, 2), routeOf(world).hosts]).toEqual(["c3", ["taken.test"]])
+    expect([serving(world).slice(0, 2), routeOf(world).hosts]).toEqual(["c3", ["taken.test"]])
     world.dispatch({ type: "rollback-app", to: "a100", reason })
     world.settle()
-    expect([world.stableRelease("prod").slice(0, 2), routeOf(world).hosts]).toEqual([
-      "a1",
-      ["new.test", "old.test"],
-    ])
+    expect([serving(world).slice(0, 2), routeOf(world).hosts]).toEqual(["a1", ["new.test", "old.test"]])
   })
 
   it("is not needed to correct a name that the router has refused", () => {
@@ -139,7 +149,7 @@ describe("a rollback", () => {
     world.faults = { takenHost: "taken.test" }
     release(world, "b2", policyWith({ host: "taken.test" }))
     release(world, "c3", policyWith({ host: "new.test" }))
-    expect([world.stableRelease("prod").slice(0, 2), routeOf(world).hosts]).toEqual(["c3", ["new.test"]])
+    expect([serving(world).slice(0, 2), routeOf(world).hosts]).toEqual(["c3", ["new.test"]])
   })
 
   it("keeps the built-in router for a host name that HAProxy cannot serve", () => {
@@ -151,9 +161,10 @@ describe("a rollback", () => {
   })
 
   it("lists a key in its confirmation exactly if the reference says that it restores it", () => {
-    const resolved = (path, value, described) => {
+    const resolved = (path: string, value: unknown, described: KeyDescription) => {
       const keys = fragmentWith(path, value, described)
-      const start = keys.static || keys.build?.dockerfile ? {} : { start: "node server.js" }
+      const start =
+        keys.static || Object.hasOwn(keys.build ?? {}, "dockerfile") ? {} : { start: "node server.js" }
       return read({ ...start, regions: [{ name: "production", listen: 8102 }], ...keys }).policy
     }
     const checked = Object.entries(descriptions).filter(([path, described]) => {
@@ -164,7 +175,7 @@ describe("a rollback", () => {
       const keys = keysThatChange(from, to, "production").filter(
         (key) => `${path}.`.startsWith(key) || key.startsWith(`${path}.`),
       )
-      const isRestored = (key) => descriptions[key].rollback === "restored"
+      const isRestored = (key: string) => descriptions[key]?.rollback === "restored"
       const isListed =
         described.rollback === "restored"
           ? keys.length > 0
@@ -196,9 +207,9 @@ describe("a path of another application", () => {
 
   it("names the command that shares it, and only that command changes the consent", () => {
     const world = served(policyWith({ listen: 8102, paths: { "/api": { app: "api", strip: true } } }))
-    const [path] = routeOf(world).paths
-    expect(path).toEqual({ prefix: "/api", to: "api/prod", from: "papi", strip: true })
-    const unserved = [{ ...path, route: "papi/prod", because: "not-shared" }]
+    const path = { prefix: "/api", to: "api/prod", from: "papi", strip: true } as const
+    expect(routeOf(world).paths).toEqual([path])
+    const unserved = [{ ...path, route: "papi/prod", because: "not-shared" }] as const
     expect(
       addressConditions(world.state, [{ server: "local", routes: world.routes(), unserved }]),
     ).toMatchObject([{ advice: expect.stringContaining("immunity app share api --with papi") }])
@@ -211,12 +222,12 @@ describe("a path of another application", () => {
     for (const [isShared, sharedWith] of [
       [true, ["blog"]],
       [false, []],
-    ]) {
+    ] as const) {
       world.dispatch({ type: "share", other: "blog", isShared, reason })
       world.turn()
       expect(routeOf(world).sharedWith).toEqual(sharedWith)
     }
-    expect(world.dispatch({ type: "share", other: "blog", isShared: false, reason }).refused.code).toBe(
+    expect(world.dispatch({ type: "share", other: "blog", isShared: false, reason }).refused?.code).toBe(
       "wrong-phase",
     )
   })
@@ -240,15 +251,17 @@ it.each([
   [{ host: "a.test", redirect: "b.test" }, { router: "alb" }, "redirect is not supported with router: alb"],
 ])("%j with %j is refused", (keys, top, message) => {
   const { problems } = read({ start: "node server.js", regions: [{ name: "prod", ...keys }], ...top })
-  expect(problems.map((problem) => problem.message).join("\n")).toContain(message)
+  expect(problems?.map((problem) => problem.message).join("\n")).toContain(message)
 })
 
 it("tells instances their host name, also in a preview", () => {
   const policy = policyWith({ host: ["*.a.test", "a.test"] }, { previews: { host: "*.preview.test" } })
-  const hostIn = (one) =>
-    served(one)
+  const hostIn = (one: Policy) => {
+    const start = served(one)
       .wants()
-      .find(({ kind }) => kind === "start-instance").instance.run.env.IMMUNITY_HOST
+      .find((effect) => effect.kind === "start-instance")
+    return start ? start.instance.run.env.IMMUNITY_HOST : "no instance"
+  }
   expect(hostIn(policy)).toBe("a.test")
   expect(hostIn(previewPolicy(policy, "papi-fix", { of: "papi", until: 0 }))).toBe("fix.preview.test")
   expect(hostIn(policyWith({ listen: 8102 }))).toBeUndefined()

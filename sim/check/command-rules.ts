@@ -194,7 +194,7 @@ export class CommandRules {
         report("I7", `${route.route} sums to ${sum}`)
       if (route.mirror && !route.mirror.to.endsWith("/preview"))
         report("I8", `${route.route} is copied to ${route.mirror.to}`)
-      if (route.route.endsWith("/preview")) {
+      if (route.route.includes("/preview")) {
         if (route.listen !== "127.0.0.1:0") report("I8", `users may reach ${route.route} at ${route.listen}`)
         continue
       }

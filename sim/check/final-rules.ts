@@ -161,8 +161,12 @@ function checkNotices({ check, store, notices, policies }: Cluster): void {
     for (const { event, at } of built < 0 ? [] : events.slice(built)) {
       if (event.type !== "locked" && event.type !== "abort-started") continue
       if (event.type === "abort-started" && tried.includes(event.rollout)) continue
+      // The message about a halt or a rollback includes the lock of that rollout.
+      const causes =
+        event.type === "locked" && event.lock.rollout !== undefined ? ["held", "abort-started"] : []
       const isNotified = [...notices].some(
-        (id) => id.startsWith(`${stream}-${at}-`) && id.endsWith(event.type),
+        (id) =>
+          id.startsWith(`${stream}-${at}-`) && [event.type, ...causes].some((type) => id.endsWith(type)),
       )
       if (!isNotified) check.violated("L4", `${stream}: nobody was told of ${event.type} at ${at}`)
     }

@@ -1,6 +1,7 @@
 import { freemem, totalmem } from "node:os"
 import type { Capacity } from "../core/model/capacity.ts"
 import { freeMemory, megabyte } from "../lib/free-memory.ts"
+import { maySaveMemory } from "../lib/small-server.ts"
 
 /** For the kernel, the code of running programs, and the growth of databases and of Immunity itself. */
 const reserve = 64 * megabyte
@@ -11,7 +12,8 @@ const reserve = 64 * megabyte
  */
 export function machineCapacity(hasContainers: boolean): Capacity {
   const { total, free } = freeMemory() ?? { total: totalmem(), free: freemem() }
-  return hasContainers && total < totalmem() ? {} : { memory: { total, free: Math.max(0, free - reserve) } }
+  if (total < totalmem() && (hasContainers || !maySaveMemory())) return {}
+  return { memory: { total, free: Math.max(0, free - (maySaveMemory() ? reserve : 0)) } }
 }
 
 /** The lower of the declared and the reported limits. */

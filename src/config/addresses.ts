@@ -1,26 +1,9 @@
-import { type Static, Type } from "typebox"
-import type { PathPolicy } from "../core/model/addresses.ts"
-import type { RegionPolicy } from "../core/model/policy.ts"
+import type { PathPolicy, RegionPolicy } from "../core/model/policy.ts"
 import { featuresOf } from "../core/model/routers.ts"
 import { isWildcard } from "../lib/wildcard-host.ts"
 import type { Yaml } from "./document.ts"
 import type { File, RegionFile } from "./schema.ts"
 import { hostsOf } from "./units.ts"
-import { hostName, maybe, name, named, strict } from "./values.ts"
-
-export const HostsSchema = Type.Union([hostName, Type.Array(hostName, { minItems: 1, maxItems: 100 })])
-
-export const PathsSchema = named(
-  "^(?=.{2,200}$)(/(?!\\.+(/|$))[A-Za-z0-9_.~-]+){1,20}$",
-  "a path such as /api, without a final slash or a wildcard",
-  Type.Union([name, Type.Object({ app: name, region: maybe(name), strip: maybe(Type.Boolean()) }, strict)]),
-  { maxProperties: 50 },
-)
-
-export const PasswordSchema = Type.String({
-  pattern: "^[A-Z][A-Z0-9_]{0,200}$",
-  description: "the name of a secret such as SANDBOX_PASSWORD, and not the password itself",
-})
 
 export const addressesOf = ({
   name: region,
@@ -37,7 +20,7 @@ export const addressesOf = ({
   ...(password === undefined ? {} : { password }),
 })
 
-const pathsOf = (paths: Static<typeof PathsSchema>, ownRegion: string): readonly PathPolicy[] =>
+const pathsOf = (paths: NonNullable<RegionFile["paths"]>, ownRegion: string): readonly PathPolicy[] =>
   Object.entries(paths).map(([prefix, target]) => {
     const { app, region = ownRegion, strip } = typeof target === "string" ? { app: target } : target
     return { prefix, app, region, ...(strip && { strip }) }

@@ -1,7 +1,7 @@
 import { type Static, Type } from "typebox"
 import type { Policy } from "../core/model/policy.ts"
 import { usualPreviews } from "../core/operations/preview.ts"
-import { PasswordSchema } from "./addresses.ts"
+import { PasswordSchema } from "./address-schema.ts"
 import { durationOf } from "./units.ts"
 import { duration, maybe, strict } from "./values.ts"
 

@@ -44,7 +44,6 @@ import { queuedChecks } from "./rollout/queued-checks.ts"
 import { cookieKeyOf, reachablePools } from "./rollout/reachable-pools.ts"
 import { isRehearsed } from "./rollout/rehearsal.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
-import { routeAddresses, routePaths } from "./route-addresses.ts"
 import type { Application, Instance, Region, Release } from "./state/application.ts"
 import type {
   Effect,
@@ -61,6 +60,7 @@ import { typeOf, web } from "./state/process-types.ts"
 import { servingRollout } from "./state/region-addresses.ts"
 import { restartAt } from "./state/restarts.ts"
 import { type Rollout, regionPolicy, terminal, underway } from "./state/rollout.ts"
+import { routeAddresses, routePaths } from "./state/route-addresses.ts"
 import { isHotfix } from "./state/soundness.ts"
 import { suspicionTimes } from "./watch/follow-watch.ts"
 

@@ -5,7 +5,7 @@ const smallServer = 1_536 * megabyte
 
 /** Whether instances need memory more than Immunity needs speed. A pod's limit is its own, so nothing would gain there. */
 export const savesMemory = (): boolean =>
-  process.env.IMMUNITY_SAVE_MEMORY !== "off" &&
+  maySaveMemory() &&
   process.env.KUBERNETES_SERVICE_HOST === undefined &&
   (freeMemory()?.total ?? smallServer) < smallServer
 
@@ -14,3 +14,6 @@ export function saveMemoryOnSmallServer(): void {
   setFlagsFromString("--optimize-for-size")
   setFlagsFromString("--heap-growing-percent=10")
 }
+
+/** False if the operator has turned off the precautions for a server with little memory. */
+export const maySaveMemory = (): boolean => process.env.IMMUNITY_SAVE_MEMORY !== "off"

@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { onTestFinished } from "vitest"
 import type { Intervention } from "../core/model/interventions.ts"
 import { PortRange } from "../lib/port-range.ts"
-import type { Fence, PoolTable, RouteTable } from "../protocol/route-table.ts"
+import type { Fence, PoolTable, RouteTable, UnservedPath } from "../protocol/route-table.ts"
 import type { CountersJson, MirrorStats, UseJson } from "../protocol/router.ts"
 import type { CertificateProblem } from "./control/certificate-keeper.ts"
 import { type RunningRouter, type StartRouter, startRouter } from "./main.ts"
@@ -17,7 +17,12 @@ export type ControlReply = { readonly status: number; readonly body: unknown }
 
 export type SeenState = {
   readonly pid: number
-  readonly apps: Readonly<Record<string, Fence & { readonly routes: readonly RouteTable[] }>>
+  readonly apps: Readonly<
+    Record<
+      string,
+      Fence & { readonly routes: readonly RouteTable[]; readonly unserved?: readonly UnservedPath[] }
+    >
+  >
   readonly listeners: Readonly<Record<string, string>>
   readonly instances: Readonly<
     Record<

@@ -158,12 +158,8 @@ describe("CLI commands", () => {
       },
       slowMinute,
     )
-    expect(sentence).toContain(`the newest commit ${commit.slice(0, 7)} "renames itself" was rejected: `)
-    expect(sentence).toContain("immunity.yaml has app: other, but this application is named papi")
-    expect(todo).toContain("Fix immunity.yaml")
-    expect(sentence).toContain(
-      "change it to app: papi, or rename the application (immunity app rename papi other --reason WHY)",
-    )
+    expect(sentence).toContain(`the newest commit ${commit.slice(0, 7)} "renames itself" has app: other`)
+    expect(todo).toContain("immunity app rename papi other --reason WHY")
     const empty = join(cluster.dir, "nowhere")
     const missing = await run("app", "add", empty, "--name", "nowhere")
     expect([missing.code, missing.stdout]).toEqual([

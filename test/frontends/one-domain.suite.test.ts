@@ -11,7 +11,7 @@ import { step } from "../support/steps.ts"
 
 const cluster = await clusterForTests(0, () => "")
 
-const page = (version, throws = false) => ({
+const page = (version: string, throws = false) => ({
   "src/App.jsx": `import { useEffect, useState } from "react"
 ${throws ? 'if (!window.cart) throw new Error("the cart is not configured")' : ""}
 export default function App() {
@@ -21,7 +21,7 @@ export default function App() {
 }\n`,
 })
 
-const server = (version, status = 200) => ({
+const server = (version: string, status = 200) => ({
   "server.js": `require("node:http").createServer(({ url }, response) => {
   const isFailing = url === "/products" && ${status} !== 200
   response.writeHead(isFailing ? ${status} : 200, { "content-type": "application/json" })
@@ -37,7 +37,7 @@ it.skipIf(noBrowser !== undefined)(
     cluster.serve()
     await until("the control plane", () => cluster.call("GET", "/v1/apps"))
     const [site, api] = [new Project("shop", cluster), new Project("shop-api", cluster)]
-    const release = (project, files) => {
+    const release = (project: Project, files: Record<string, string>) => {
       project.write(files)
       return project.commit("Change it")
     }
@@ -53,8 +53,8 @@ it.skipIf(noBrowser !== undefined)(
       }
     }
     /** What new visitors saw until the release had this outcome. */
-    const seenDuring = async (project, files, ...outcomes) => {
-      const seen = []
+    const seenDuring = async (project: Project, files: Record<string, string>, ...outcomes: string[]) => {
+      const seen: string[] = []
       let isDone = false
       const visitors = (async () => {
         while (!isDone) seen.push((await Promise.all([visit(), sleep(1_500)]))[0])

@@ -1,9 +1,9 @@
 import type { ServerName } from "../model/ids.ts"
 import type { UnservedPath } from "../model/route-options.ts"
-import { routeAddresses } from "../route-addresses.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { RouteSpec } from "../state/effects.ts"
 import { poolName, routeName } from "../state/input.ts"
+import { routeAddresses } from "../state/route-addresses.ts"
 import type { ConditionOf } from "./condition.ts"
 
 /** What one router reports about an application. */

@@ -1,16 +1,6 @@
-import type { AppName, RegionName, ServerName } from "./ids.ts"
+import type { ServerName } from "./ids.ts"
 import type { Policy, RegionPolicy } from "./policy.ts"
 import { defaultRouter, isPlatformRouter } from "./routers.ts"
-
-/** A path prefix that another application serves. */
-export type PathPolicy = {
-  /** Whole segments without a final slash: `/api` covers `/api` and `/api/orders`, but not `/apiary`. */
-  readonly prefix: string
-  readonly app: AppName
-  readonly region: RegionName
-  /** The application receives the path without the prefix. */
-  readonly strip?: true | undefined
-}
 
 /** How requests reach a region. They belong to the region, so a rollback does not take them back. */
 export type Addresses = Pick<

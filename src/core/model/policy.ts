@@ -1,4 +1,3 @@
-import type { PathPolicy } from "./addresses.ts"
 import type { Cron } from "./cron.ts"
 import type { AppName, RegionName, ServerName } from "./ids.ts"
 import type { ServicePolicy } from "./services.ts"
@@ -348,6 +347,16 @@ export type RegionPolicy = {
   readonly pinnedSteps?: true | undefined
   /** `false`: no planned failures in this region. */
   readonly failures?: false | undefined
+}
+
+/** A path prefix that another application serves. */
+export type PathPolicy = {
+  /** Whole segments without a final slash: `/api` covers `/api` and `/api/orders`, but not `/apiary`. */
+  readonly prefix: string
+  readonly app: AppName
+  readonly region: RegionName
+  /** The application receives the path without the prefix. */
+  readonly strip?: true | undefined
 }
 
 export type RampPolicy = {

@@ -12,7 +12,9 @@ const image = {
 }
 const withFile = { ...image, files: [{ at: "/app/db/s.db", to: "/kept/s.db", seed: async () => undefined }] }
 
-it.each([
+type Entries = readonly [readonly string[], Parameters<DataFolders["open"]>[3]]
+
+it.each<[string, Entries, string, Entries, string]>([
   ["a file to its folder", [[], withFile], "__app__db__s.db/s.db", [["db"], image], "db"],
   ["a folder to its file", [["db"], image], "db/s.db", [[], withFile], "__app__db__s.db"],
   ["a folder to its parent", [["up/a"], image], "up__a/photo", [["up"], image], "up"],
@@ -33,7 +35,7 @@ it.each([
 it("refuses it for processes too, but not for a folder without data", async () => {
   const root = testFolder()
   const folders = new DataFolders(root)
-  const prepare = (folder) => folders.prepare("shop", "prod", [folder], testFolder(), false)
+  const prepare = (folder: string) => folders.prepare("shop", "prod", [folder], testFolder(), false)
   await prepare("up/a")
   writeFileSync(join(root, "shop/prod/up__a/photo"), "cat")
   await expect(prepare("up")).rejects.toThrow("up__a")

@@ -6,6 +6,7 @@ import type { Readable } from "node:stream"
 import type { Digest } from "../../core/model/ids.ts"
 import { parseDockerfile } from "../../lib/dockerfile.ts"
 import { machineMemory, megabyte } from "../../lib/free-memory.ts"
+import { maySaveMemory } from "../../lib/small-server.ts"
 import type { BuildVariables } from "../../ports/builder.ts"
 import type { ImageSpec } from "../../ports/containers.ts"
 import { BuildLine, digestOf, InspectedImage, isImageReference, read } from "./api-schemas.ts"
@@ -211,6 +212,7 @@ const query = (epochSeconds: number | undefined): Readonly<Record<string, string
 
 /** An engine cannot make a build the kernel's first victim, so a build is stopped before it has used all that is free. */
 function memoryLimit(): number {
+  if (!maySaveMemory()) return buildMemory.most
   const { free = buildMemory.most, freeSwap = 0 } = machineMemory() ?? {}
   return Math.max(buildMemory.least, Math.min(buildMemory.most, free + freeSwap))
 }

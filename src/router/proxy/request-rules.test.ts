@@ -1,8 +1,9 @@
 import { describe, expect, it } from "vitest"
 import { passwordHash, unattainableHash } from "../../lib/route-password.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
 import { fetchFrom, instance, named, nobody, pool, routeTo, TestRouter } from "../router.fixture.ts"
 
-const echo = (name) =>
+const echo = (name: string) =>
   instance(({ url, headers }, response) =>
     response
       .setHeader("cache-control", "public, max-age=60")
@@ -10,7 +11,12 @@ const echo = (name) =>
   )
 
 let generation = 0
-const setRoute = (router, app, server, options = {}) => {
+const setRoute = (
+  router: TestRouter,
+  app: string,
+  server: { address: string },
+  options: Partial<RouteTable> = {},
+) => {
   generation += 1
   const routes = [{ ...routeTo([pool(`${app}-1`, 100, server)], options), route: `${app}/prod` }]
   return router.control("PUT", "/table", { app, epoch: 1, generation, routes })
@@ -19,12 +25,13 @@ const setRoute = (router, app, server, options = {}) => {
 async function sharedRouter() {
   const http = await nobody()
   const router = await TestRouter.open({}, { shared: { http, https: undefined } })
-  const get = (host, path = "/", headers = {}) => fetchFrom(http, { path, headers: { host, ...headers } })
+  const get = (host: string, path = "/", headers = {}) =>
+    fetchFrom(http, { path, headers: { host, ...headers } })
   return { router, get }
 }
 
 describe("paths", () => {
-  const paths = [
+  const paths: RouteTable["paths"] = [
     { prefix: "/api", to: "api/prod", from: "shop" },
     { prefix: "/api/files", to: "api/prod", from: "shop", strip: true },
   ]
@@ -51,12 +58,12 @@ describe("paths", () => {
     )
     expect((await router.counted("api-1", "api-1-0", "api/prod")).requests).toBe(6)
     expect((await fetchFrom(await router.address("shop/prod"), { path: "/api" })).body).toBe("api /api")
-    expect((await router.state()).apps.shop.unserved).toBeUndefined()
+    expect((await router.state()).apps.shop?.unserved).toBeUndefined()
   })
 
   it("stay with their owner, and are reported, until the other application runs and is shared", async () => {
     const { router, get } = await sharedRouter()
-    const reasons = async () => (await router.state()).apps.shop.unserved.map(({ because }) => because)
+    const reasons = async () => (await router.state()).apps.shop?.unserved?.map(({ because }) => because)
     await setRoute(router, "shop", await echo("shop"), { hosts: ["shop.test"], paths })
     expect([(await get("shop.test", "/api/files")).body, await reasons()]).toEqual([
       "shop /api/files",
@@ -111,19 +118,22 @@ describe("redirects", () => {
     await setRoute(router, "shop", shop, options)
     await get("shop.test", "/own")
     await get("shop.test", "/a")
-    expect((await router.stats()).routes["shop/prod"].interventions).toMatchObject([
+    expect((await router.stats()).routes["shop/prod"]?.interventions).toMatchObject([
       { cause: "redirect-conflict", count: 1 },
     ])
   })
 })
 
 describe("a password", () => {
-  const basic = (password) => ({ authorization: `Basic ${Buffer.from(`me:${password}`).toString("base64")}` })
+  const basic = (password: string) => ({
+    authorization: `Basic ${Buffer.from(`me:${password}`).toString("base64")}`,
+  })
 
   it("is asked for, never reaches the application, and leaves it the Authorization header", async () => {
     const { router, get } = await sharedRouter()
     const shop = await echo("shop")
-    const protect = (hash) => setRoute(router, "shop", shop, { hosts: ["shop.test"], passwordHash: hash })
+    const protect = (hash: string) =>
+      setRoute(router, "shop", shop, { hosts: ["shop.test"], passwordHash: hash })
     await protect(passwordHash("shop/prod", "grün:7"))
     expect(await get("shop.test")).toMatchObject({
       status: 401,
@@ -136,7 +146,7 @@ describe("a password", () => {
 
     const { body, headers } = await get("shop.test", "/", basic("grün:7"))
     expect([body, headers["cache-control"]]).toEqual(["shop /", "private, max-age=60"])
-    const cookie = headers["set-cookie"][0].split(";", 1)[0]
+    const cookie = headers["set-cookie"]?.[0]?.split(";", 1)[0] ?? ""
     expect((await get("shop.test", "/", { cookie, authorization: "Bearer t" })).body).toBe("shop / Bearer t")
 
     await protect(passwordHash("shop/prod", "rotated"))

@@ -6,7 +6,7 @@ import { fetchFrom, named, nobody, pool, routeTo, TestRouter } from "../router.f
 
 const hasIpv6 = Object.values(networkInterfaces())
   .flat()
-  .some(({ address }) => address === "::1")
+  .some((one) => one?.address === "::1")
 
 it("adds IPv6 to the default addresses of host names, and to no other", () => {
   expect(readOptions({ dir: "d" }).shared.ipv6).toEqual(["http", "https"])

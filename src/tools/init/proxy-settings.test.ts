@@ -2,9 +2,12 @@ import { expect, it } from "vitest"
 import { projectOf } from "./detect.fixture.ts"
 import { developmentRules, reverseProxyRules } from "./proxy-settings.ts"
 
-const vite = (proxy) => ["vite.config.ts", `export default { server: { port: 3000, ${proxy} } }`]
+const vite = (proxy: string): [string, string] => [
+  "vite.config.ts",
+  `export default { server: { port: 3000, ${proxy} } }`,
+]
 
-it.each([
+it.each<[string, string, string[]]>([
   [...vite(`proxy: { "/api": "http://localhost:4000", '/ws/': target }`), ["/api localhost", "/ws"]],
   [
     ...vite(

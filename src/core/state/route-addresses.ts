@@ -1,9 +1,10 @@
-import { namesOf, type PathPolicy } from "./model/addresses.ts"
-import { type RoutePassword, valuesIn } from "./model/configuration.ts"
-import type { Application, Region } from "./state/application.ts"
-import type { RouteSpec } from "./state/effects.ts"
-import { routeName } from "./state/input.ts"
-import { addressesOf } from "./state/region-addresses.ts"
+import { namesOf } from "../model/addresses.ts"
+import { type RoutePassword, valuesIn } from "../model/configuration.ts"
+import type { PathPolicy } from "../model/policy.ts"
+import type { Application, Region } from "./application.ts"
+import type { RouteSpec } from "./effects.ts"
+import { routeName } from "./input.ts"
+import { addressesOf } from "./region-addresses.ts"
 
 type RouteAddresses = Pick<
   RouteSpec,

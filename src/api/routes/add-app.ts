@@ -30,7 +30,7 @@ export async function addApp(
   if (name !== present)
     throw new ApiError(
       "wrong-phase",
-      `${name} is a former name of ${present}, and still refers to its history and data; choose another name`,
+      `${name} is a former name of ${present}, and still refers to its history and data; choose another name, or use --name ${present} if you mean that application`,
     )
   await inspectChecks(parts, app, source, undefined)
   const known = parts.engine.state(app)

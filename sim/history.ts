@@ -20,9 +20,9 @@ export function recordHistory(
   stored: <T>(verb: string, act: () => T) => Promise<T>,
 ): Dependencies["history"] {
   const store: TrafficHistory = {
-    add: (_app, points) =>
+    add: (byApp) =>
       stored("add-traffic", () => {
-        for (const point of points) traffic.set(`${point.region} ${point.at}`, point)
+        for (const point of [...byApp.values()].flat()) traffic.set(`${point.region} ${point.at}`, point)
       }),
     read: () => stored("read-traffic", () => oldestFirst(traffic)),
     addProcesses: (_app, points) =>

@@ -5,6 +5,7 @@ import { askedProtection } from "../core/operations/check-protection.ts"
 import { activeRuns } from "../core/operations/runs.ts"
 import { serviceWait } from "../core/releases/service-changes.ts"
 import type { Application } from "../core/state/application.ts"
+import { newestRelease } from "../core/state/newest-release.ts"
 import { stableIn } from "../core/state/places.ts"
 import { isExperimenting } from "../core/state/suspicion.ts"
 import { needsOperator } from "../core/status/operator-actions.ts"
@@ -16,6 +17,8 @@ export type Activity = {
   /** Work is in progress that is not waiting for an operator. */
   readonly underWay: boolean
   readonly asksForProtection: boolean
+  /** Its policy grants and withdraws automation by the track record. */
+  readonly earnsAutomation: boolean
   /** When its newest commit was found; undefined: there is none. */
   readonly foundAt: Instant | undefined
 }
@@ -24,6 +27,7 @@ export const activityAt = (version: number, state: Application): Activity => ({
   version,
   underWay: isUnderWay(state),
   asksForProtection: askedProtection(state) !== undefined,
+  earnsAutomation: newestRelease(state)?.policy.autonomy.earned === "automatic",
   foundAt: state.commits.at(-1)?.foundAt,
 })
 

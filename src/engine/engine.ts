@@ -40,6 +40,9 @@ export interface Engine {
   /** Everything else here takes and returns identifiers. */
   readonly names: AppNames
   apps(): readonly AppName[]
+  /** Those with `earned: automatic`, found without unpacking every state. */
+  appsEarningAutomation(): readonly AppName[]
+  /** This may unpack the state, so periodic work must not call it for all applications. */
   state(app: AppName): Application | undefined
   /** The version of its journal stream that `state` shows; 0 without a stream. */
   version(app: AppName): number
@@ -207,6 +210,8 @@ export function createEngine(given: Dependencies): Engine {
       await leases.releaseAll()
     },
     apps: () => [...loops.keys()].sort(),
+    appsEarningAutomation: () =>
+      [...loops].flatMap(([app, loop]) => (loop.earnsAutomation ? app : [])).sort(),
     state: (app) => loops.get(app)?.ledger.peek(),
     version: (app) => loops.get(app)?.ledger.version ?? 0,
     cluster: (app) => loops.get(app)?.cluster,

@@ -191,6 +191,10 @@ export class ApplicationLoop implements Holding {
     return this.#currentActivity().underWay
   }
 
+  get earnsAutomation(): boolean {
+    return this.#currentActivity().earnsAutomation
+  }
+
   /** Begins with a snapshot instead of the first event. */
   restore(snapshot: Snapshot): void {
     this.ledger.restore(snapshot)

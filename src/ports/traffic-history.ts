@@ -8,7 +8,8 @@ export const trafficResolution: Duration = 60_000
 
 /** The recent past of regions, for charts and as the reference for a release. Backups omit it. */
 export interface TrafficHistory {
-  add(app: AppName, points: readonly TrafficPoint[]): Promise<void>
+  /** Saves the points of several applications in one write. */
+  add(points: ReadonlyMap<AppName, readonly TrafficPoint[]>): Promise<void>
   /** The points within the retention period, oldest first. */
   read(app: AppName): Promise<readonly TrafficPoint[]>
   addProcesses(app: AppName, points: readonly ProcessPoint[]): Promise<void>

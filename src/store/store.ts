@@ -215,7 +215,7 @@ function storeOver(dialect: Dialect, opened: Opened): Store {
     settings: sqlSharedSettings(dialect),
     traffic: {
       ...traffic,
-      add: (app, points) => ifSpace(() => traffic.add(app, points)),
+      add: (points) => ifSpace(() => traffic.add(points)),
       saveUsage: (...usage) => ifSpace(() => traffic.saveUsage(...usage)),
     },
     commandQueue: sqlCommandQueue(dialect, clock),

@@ -12,11 +12,16 @@ const usageKey = (app: string, region: string): string => `usage/1/${app}/${regi
  * store.
  */
 export function sqlTrafficHistory({ db }: Dialect, clock: Clock): TrafficHistory {
-  async function add(name: string, points: readonly object[]): Promise<void> {
-    const value = points.map((point) => `${JSON.stringify(point)}\n`).join("")
+  async function add(byName: ReadonlyMap<string, readonly object[]>): Promise<void> {
+    const prefix = prefixAt(clock.now())
+    // Rows are locked in one order, so that two control planes cannot deadlock during a takeover.
+    const rows = [...byName.keys()].sort().map((name) => ({
+      key: `${prefix}/${name}`,
+      value: (byName.get(name) ?? []).map((point) => `${JSON.stringify(point)}\n`).join(""),
+    }))
     await db
       .insertInto("meta")
-      .values({ key: `${prefixAt(clock.now())}/${name}`, value })
+      .values(rows)
       .onConflict((conflict) =>
         conflict
           .column("key")
@@ -40,7 +45,7 @@ export function sqlTrafficHistory({ db }: Dialect, clock: Clock): TrafficHistory
   return {
     add,
     read,
-    addProcesses: (app, points) => add(`${app}/processes`, points),
+    addProcesses: (app, points) => add(new Map([[`${app}/processes`, points]])),
     readProcesses: (app) => read(`${app}/processes`),
     async saveUsage(app, region, record) {
       const key = usageKey(app, region)

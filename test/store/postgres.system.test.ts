@@ -41,7 +41,8 @@ describe.skipIf(!postgresBin)("a store on PostgreSQL", () => {
     let now = 1_800_000_000_000
     const { traffic, close } = await openSharedStore({ url: fresh(), clock: { ...clock, now: () => now } })
     const point = { region: "eu", at: now, duration: 60_000, requests: 5, failed: 1 }
-    for (const app of ["papi", "papi", "shop"]) await traffic.add(app, [point])
+    for (const apps of [["papi"], ["papi", "shop"]])
+      await traffic.add(new Map(apps.map((app) => [app, [point]])))
     await traffic.prune()
     expect(await traffic.read("papi")).toEqual([point, point])
     now += 25 * 3_600_000

@@ -58,6 +58,37 @@ it("writes nothing for an idle application", async () => {
   expect(add).not.toHaveBeenCalled()
 })
 
+it("saves many applications in few writes", async () => {
+  const { traffic, after } = await setUp()
+  const add = vi.spyOn(traffic, "add")
+  for (const requests of [0, 10]) {
+    const one = router("a", { one: requests })
+    const routes = Object.values(one.routes).flatMap((route) =>
+      Array.from({ length: 201 }, (_, i) => [`app-${i}/eu`, route] as const),
+    )
+    await after(1, { ...one, routes: Object.fromEntries(routes) })
+  }
+  expect(add).toHaveBeenCalledTimes(2)
+  for (const app of ["app-0", "app-200"]) expect(await traffic.read(app)).toMatchObject([{ requests: 10 }])
+})
+
+it("keeps the periods of the last ten minutes in memory", async () => {
+  const { time, recorder, after } = await setUp()
+  for (let i = 0; i < 15; i++) await after(1, router("a", { one: 10 * i }))
+  const tally = { requests: 10, failed: 1, latency: [[160, 10]] }
+  const periods = recorder.recent("shop", "eu")
+  expect(periods).toHaveLength(10)
+  expect(periods.at(-1)).toEqual({
+    from: time.now - 60_000,
+    to: time.now,
+    all: tally,
+    pools: { 1: tally },
+    failedAt: {},
+  })
+  await after(21)
+  expect(recorder.recent("shop", "eu")).toEqual([])
+})
+
 it("keeps 24 hours and deletes the rest", async () => {
   const { time, traffic, after } = await setUp()
   for (let i = 0; i < 300; i++) await after(10, router("a", { one: i * 10 }))

@@ -6,7 +6,6 @@ import {
   quantileBuckets,
 } from "../../core/judge/dense-histogram.ts"
 import { middleOf } from "../../core/judge/histogram.ts"
-import { recentFor } from "../../core/judge/history/assess.ts"
 import { largestCounts } from "../../core/model/counts.ts"
 import type { Period, RequestTally, TrafficPoint } from "../../core/model/history.ts"
 import type { AppName, RegionName } from "../../core/model/ids.ts"
@@ -19,6 +18,7 @@ import type { Counters } from "../../ports/counters.ts"
 import { type TrafficHistory, trafficResolution } from "../../ports/traffic-history.ts"
 import type { Growth, GrowthByRoute } from "../analysis/counter-growth.ts"
 import { noCounters, plus } from "../analysis/deltas.ts"
+import { RecentPeriods } from "./recent-periods.ts"
 import { UseInbox } from "./use-inbox.ts"
 
 type Total = {
@@ -32,6 +32,7 @@ type Unsaved = { readonly from: Instant; to: Instant; readonly regions: Map<Regi
 
 const pruneEvery = 10 * 60_000
 const maxEndpoints = 5
+const appsPerWrite = 200
 
 const noTraffic: Total = { requests: 0, failed: 0, latency: emptyHistogram, failedAt: {} }
 
@@ -41,8 +42,7 @@ export class TrafficRecorder {
   readonly #history: TrafficHistory
   readonly #clock: Pick<Clock, "now" | "sleep">
   readonly #unsaved = new Map<AppName, Unsaved>()
-  /** By route. */
-  readonly #recent = new Map<string, readonly Period[]>()
+  readonly #recent = new RecentPeriods()
   readonly #withEndpoints = new Set<AppName>()
   #pruneAt = 0
 
@@ -71,7 +71,7 @@ export class TrafficRecorder {
 
   /** The periods of the last minutes in which a region had requests, oldest first. */
   recent(app: AppName, region: RegionName): readonly Period[] {
-    return this.#recent.get(routeName(app, region)) ?? []
+    return this.#recent.of(routeName(app, region))
   }
 
   /** Includes the period that is not saved yet. */
@@ -94,25 +94,29 @@ export class TrafficRecorder {
   }
 
   async save(): Promise<void> {
-    for (const [app, period] of [...this.#unsaved]) {
-      this.#unsaved.delete(app)
-      await this.#history.add(app, pointsOf(period))
+    const apps = [...this.#unsaved.keys()]
+    for (let from = 0; from < apps.length; from += appsPerWrite) {
+      const points = new Map<AppName, readonly TrafficPoint[]>()
+      for (const app of apps.slice(from, from + appsPerWrite)) {
+        const period = this.#unsaved.get(app)
+        this.#unsaved.delete(app)
+        if (period) points.set(app, pointsOf(period))
+      }
+      if (points.size > 0) await this.#history.add(points)
       // SQLite writes synchronously, so many applications would otherwise delay decisions.
       await setImmediate()
     }
     const now = this.#clock.now()
     if (now < this.#pruneAt) return
     this.#pruneAt = now + pruneEvery
-    for (const [route, periods] of this.#recent)
-      if (now - (periods.at(-1)?.to ?? 0) > recentFor) this.#recent.delete(route)
+    this.#recent.prune(now)
     await this.#history.prune()
   }
 
   #record(route: string, growths: readonly Growth[]): void {
     const [app = "", region = ""] = route.split("/")
     const period = periodOf(growths)
-    const earlier = (this.#recent.get(route) ?? []).filter(({ to }) => period.to - to < recentFor)
-    this.#recent.set(route, [...earlier, period])
+    this.#recent.add(route, period)
     const unsaved = this.#unsaved.get(app) ?? { from: period.from, to: period.to, regions: new Map() }
     unsaved.regions.set(region, growths.reduce(add, unsaved.regions.get(region) ?? noTraffic))
     this.#unsaved.set(app, unsaved)

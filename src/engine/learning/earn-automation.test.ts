@@ -5,7 +5,7 @@ import { earnAutomation } from "./earn-automation.ts"
 
 it("reports an application's error and continues with the others and the next round", async () => {
   const { state } = served(papiPolicy({ autonomy: { ...papiPolicy().autonomy, earned: "automatic" } }))
-  const engine = { apps: () => ["blog", "shop"], state: () => state, submit: vi.fn() }
+  const engine = { appsEarningAutomation: () => ["blog", "shop"], state: () => state, submit: vi.fn() }
   const histories = { of: vi.fn().mockRejectedValue(new Error("store unavailable")), similarTo: vi.fn() }
   const stop = new AbortController()
   let rounds = 2

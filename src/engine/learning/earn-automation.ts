@@ -1,5 +1,4 @@
 import { actionRecords } from "../../core/learning/automation.ts"
-import { newestRelease } from "../../core/state/newest-release.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Clock } from "../../ports/clock.ts"
 import type { Dependencies } from "../dependencies.ts"
@@ -10,7 +9,7 @@ const every = 60_000
 
 /** Grants and withdraws automation by its record, where the policy says `earned: automatic`. */
 export async function earnAutomation(
-  engine: Pick<Engine, "apps" | "state" | "submit">,
+  engine: Pick<Engine, "appsEarningAutomation" | "state" | "submit">,
   histories: Pick<Histories, "of" | "similarTo">,
   { clock, log }: { readonly clock: Pick<Clock, "sleep">; readonly log: Pick<Dependencies["log"], "warn"> },
   signal: AbortSignal,
@@ -18,7 +17,7 @@ export async function earnAutomation(
   for (;;) {
     await clock.sleep(every, signal)
     if (signal.aborted) return
-    for (const name of engine.apps()) {
+    for (const name of engine.appsEarningAutomation()) {
       await review(name, engine, histories).catch((error: unknown) =>
         log.warn(
           { app: name, part: "automation" },
@@ -35,7 +34,7 @@ async function review(
   histories: Pick<Histories, "of" | "similarTo">,
 ): Promise<void> {
   const app = engine.state(name)
-  if (!app || newestRelease(app)?.policy.autonomy.earned !== "automatic") return
+  if (!app) return
   const records = actionRecords(app, await histories.of(name), await histories.similarTo(app))
   for (const { action, advice, agreed, disagreed } of records) {
     if (advice === "wait") continue

@@ -6,7 +6,7 @@ import { pinsProblem, readPolicy } from "./read-policy.ts"
 import { FileSchema, PinsSchema } from "./schema.ts"
 
 const sandbox = { name: "sandbox", listen: 8100 }
-const live = { name: "live", listen: 8101 }
+const live = { name: "live", listen: 8101, host: "live.example.com" }
 const base = {
   version: 1,
   app: "shop",
@@ -62,6 +62,9 @@ const regional: Values = {
   name: ["live", "live", "renamed"],
   listen: [8101, 8109],
   host: ["shop.example.com", "other.example.com"],
+  redirect: ["www.example.com", "old.example.com"],
+  paths: [{ "/api": "api" }, { "/api": "other" }, {}],
+  password: ["PASSWORD", "OTHER", undefined],
   servers: [["local"], ["other"]],
   routers: [["local"], undefined],
   trustedProxies: [["10.0.0.1"], ["0.0.0.0/0"]],
@@ -92,6 +95,7 @@ const regional: Values = {
 /** The fields of a resolved region that a pin determines, where they differ from its key. */
 const determines: Record<string, readonly string[]> = {
   host: ["hosts"],
+  redirect: ["redirects"],
   traffic: ["production"],
   gate: ["gate", "production"],
   canary: ["strategy", "weights", "ramp"],

@@ -64,10 +64,16 @@ function watch(world: CoreWorld, { perSecond, more, verdicts }: Load, limit = 70
   return limit
 }
 
+const onBaseline = (perSecond: number) => (second: number) => ({
+  traffic: { canary: 0, baseline: perSecond * second, duration: second * 1_000 },
+})
+
 describe("a window of default length", () => {
   it.each([
     [0, 24, 11],
-    [2, 192, 25],
+    [0.4, 55, 25],
+    [1.5, 55, 25],
+    [6, 55, 25],
     [20, 192, 25],
     [200, 80, 25],
     [2_000, 55, 25],
@@ -133,9 +139,8 @@ describe("a window of default length", () => {
     expect(watch(rollingOut(), { perSecond: 20, more })).toBe(192)
   })
 
-  it("runs in full while open tabs keep all traffic on the baseline", () => {
-    const more = (second: number) => ({ traffic: { canary: 0, baseline: second, duration: second * 1_000 } })
-    expect(watch(rollingOut(), { perSecond: 1, more })).toBe(310)
+  it("does not end early while open tabs keep heavy traffic on the baseline", () => {
+    expect(watch(rollingOut(), { perSecond: 20, more: onBaseline(20) }, 309)).toBe(309)
   })
 
   it.each<[string, Partial<Load>]>([
@@ -212,6 +217,63 @@ describe("a window of default length", () => {
     watch(paused, { perSecond: 0 }, 50)
     expect(rolloutOf(paused).phase.name).toBe("holding")
     expect(rolloutOf(paused).evaluations).toBeLessThan(5)
+  })
+})
+
+describe("a window with thin traffic", () => {
+  const withVerdict = (metric: string, more: Partial<Verdict>): Partial<Load> => ({
+    verdicts: () => [verdict("unsure", false, { metric, ...more })],
+  })
+  const withHint = (signal: string): Partial<Load> => ({
+    more: () => ({ hints: [{ signal, because: "a hint" }] }),
+  })
+  const failed = (requests: number) =>
+    withVerdict("error_rate", { logEvidence: 1, canary: { value: requests / 20, samples: 20 } })
+
+  it.each<[string, Partial<Load>, number]>([
+    ["open tabs keep all traffic on the baseline", { more: onBaseline(1.5) }, 55],
+    ["the baseline's instances differ", withVerdict("latency_p50", { advisory: "they differ" }), 55],
+    ["the latency leans towards worse", withVerdict("latency_p95", { logEvidence: 1 }), 55],
+    ["new instances are still cold", withVerdict("latency_p50", { pending: true }), 55],
+    ["the latency is probably worse", withVerdict("latency_p95", { logEvidence: 4 }), 90],
+    ["an endpoint is still cold", withVerdict("endpoints", { pending: true, logEvidence: 1 }), 90],
+    ["an endpoint has a hint", withHint("endpoints"), 90],
+    ["one request has failed", failed(1), 90],
+  ])("ends although %s", (_, load, seconds) => {
+    expect(watch(rollingOut(), { perSecond: 1.5, ...load })).toBe(seconds)
+  })
+
+  it.each<[string, Partial<Load>]>([
+    ["two requests have failed", failed(2)],
+    ["an endpoint is suspected", withVerdict("endpoints", { logEvidence: 1 })],
+    ["memory keeps growing", withVerdict("memory_growth", { pending: true })],
+    ["CPU usage is high", withHint("cpu_usage")],
+    ["an instance has crashed", withHint("crashes")],
+    ["the region looks worse than before", { more: () => ({ assessment: { hint: "5% failed" } }) }],
+    ["logs are missing", { more: () => ({ isIncomplete: true }) }],
+  ])("stays open while %s", (_, load) => {
+    expect(watch(rollingOut(), { perSecond: 1.5, ...load }, 300)).toBe(300)
+  })
+
+  it("ends as soon as a suspicion has passed, also after an extension", () => {
+    const verdicts = (second: number) => (second < 320 ? (failed(2).verdicts?.(second) ?? []) : [])
+    expect(watch(rollingOut(), { perSecond: 1.5, verdicts })).toBe(320)
+  })
+
+  it.each<[string, Setup]>([
+    ["verification by use is off", { more: "signals: { usage: false }" }],
+    ["the region has no watch", { region: "size: 2, watch: 0s" }],
+    ["the file has a harm budget", { region: "size: 2, compare: { undecided: { harm: 5/min } }" }],
+  ])("waits for the harm budget if %s", (_, setup) => {
+    expect(watch(rollingOut(setup), { perSecond: 2 })).toBe(192)
+  })
+
+  it("says that the release was not shown to be healthy", () => {
+    const world = rollingOut()
+    watch(world, { perSecond: 1.5 })
+    expect(rolloutOf(world).lastEvaluation?.decision.because).toMatch(
+      /^82 requests in 55s are too few for a longer window to decide more, so verification by use continues the checks; inconclusive/,
+    )
   })
 })
 

@@ -10,6 +10,7 @@ import { errorVerdict } from "../rollout/failing-baseline.ts"
 import type { AnalysisFact, StageTraffic } from "../state/input.ts"
 import { endsEarly, type Rollout, type Underway, type Window } from "../state/rollout.ts"
 import { harmBudget } from "./harm-budget.ts"
+import { crashesName, isThin, perMinute, requestsIn, timeForConcerns } from "./thin-traffic.ts"
 import { failsMore, undecided } from "./undecided.ts"
 
 /** `expected`: the observed time at which the window will probably end; absent if it will run in full. */
@@ -26,7 +27,7 @@ const fullWindow: Sufficiency = { isEnough: false }
 
 /**
  * Whether a window may end early: there is no hint of a regression, and the harm that could still be hidden is within the
- * budget. Undefined where the window has a fixed length.
+ * budget; or the traffic is too thin for the rest of the window to decide more. Undefined where the window has a fixed length.
  */
 export function sufficiencyOf(
   rollout: Rollout,
@@ -39,22 +40,24 @@ export function sufficiencyOf(
   if (!("window" in phase) || !endsEarly(rollout, phase) || !traffic) return undefined
   const untilIdle = timeUntilIdle(rollout, traffic)
   const hasNoUsers = untilIdle <= 0 || (rollout.hasEnoughEvidence === true && requestsIn(traffic) === 0)
-  if (hints.length > 0 || !isSettled(phase.window, fact, verdicts)) return fullWindow
+  if (fact.isIncomplete || fact.sourceBroken) return fullWindow
   if (verdicts.some((verdict) => isAwaited(rollout, verdict, observed, hasNoUsers))) return fullWindow
+  const isLeftToUse = isThin(rollout, traffic)
+  if (!isLeftToUse && (hints.length > 0 || !isSettled(phase.window, verdicts))) return fullWindow
   const untilChecked = rollout.hasEnoughEvidence ? earlyEnd.afterProof : earlyEnd.withTraffic
+  const untilDue = isLeftToUse ? 0 : timeUntilDue(rollout, phase, traffic)
   const hasWorkers = !rollout.hasEnoughEvidence && Boolean(rollout.policy.processes?.length)
   const remaining = Math.max(
     hasWorkers ? earlyEnd.withWorkers - observed : 0,
-    hasNoUsers
-      ? 0
-      : Math.min(untilIdle, Math.max(untilChecked - observed, timeUntilDue(rollout, phase, traffic))),
+    isLeftToUse ? timeForConcerns(rollout, traffic, verdicts, hints) : 0,
+    hasNoUsers ? 0 : Math.min(untilIdle, Math.max(untilChecked - observed, untilDue)),
   )
   if (remaining > 0)
     return remaining < phase.window.needed - observed
       ? { isEnough: false, expected: Math.round(observed + remaining) }
       : fullWindow
   const isClear = verdicts.every(({ kind }) => kind === "ok")
-  if (!isClear && !undecided(rollout, phase, verdicts)?.goesOn) return fullWindow
+  if (!isLeftToUse && !isClear && !undecided(rollout, phase, verdicts)?.goesOn) return fullWindow
   return { isEnough: true, because: reasonOf(rollout, traffic, untilIdle <= 0) }
 }
 
@@ -68,7 +71,7 @@ export function hintsOf(
   const all = [...hints]
   if (crashes > 0)
     all.push({
-      signal: "crashes",
+      signal: crashesName,
       because: `${countOfNoun(crashes, "instance")} crashed, the last one: ${crashed}`,
     })
   if (errors && failsMore(errors)) all.push({ signal: errors.metric, because: errors.because })
@@ -83,10 +86,8 @@ function isWayOut({ canary, control: baseline }: Partial<Verdict> = {}): boolean
   return baseline.value * canary.samples >= 10 && canary.value <= baseline.value / 10
 }
 
-/** Whether everything is measured, and no verdict is leaning or waiting. */
-const isSettled = (window: Window, fact: AnalysisFact, verdicts: readonly Verdict[]): boolean =>
-  !fact.isIncomplete &&
-  !fact.sourceBroken &&
+/** Whether no verdict is leaning or waiting. */
+const isSettled = (window: Window, verdicts: readonly Verdict[]): boolean =>
   window.extensions === 0 &&
   verdicts.every(
     ({ kind, pending, advisory, controlAlsoBad, logEvidence }) =>
@@ -142,17 +143,14 @@ function weightsOf({ schedule }: Rollout, phase: Underway): { weight: number; ex
 const budgetOf = (rollout: Rollout, traffic: StageTraffic): number =>
   harmBudget(rollout, perMinute(traffic), "early")
 
-const requestsIn = ({ canary, baseline = 0 }: StageTraffic): number => canary + baseline
-
-const perMinute = (traffic: StageTraffic): number =>
-  (60_000 * requestsIn(traffic)) / Math.max(1, traffic.duration)
-
 function reasonOf(rollout: Rollout, traffic: StageTraffic, isIdle: boolean): string {
   const [requests, time] = [requestsIn(traffic), formatDuration(traffic.duration)]
   if (requests === 0) return `no user traffic in ${time}, so waiting would add no evidence`
   const budget = `${Number(budgetOf(rollout, traffic).toPrecision(2))} requests per minute`
-  if (isIdle)
-    return `${requests} ${requests === 1 ? "request" : "requests"} in ${time}, so at this traffic a fault can affect at most ${budget}`
+  const counted = `${countOfNoun(requests, "request")} in ${time}`
+  if (isIdle) return `${counted}, so at this traffic a fault can affect at most ${budget}`
+  if (isThin(rollout, traffic))
+    return `${counted} are too few for a longer window to decide more, so verification by use continues the checks`
   const served = `no sign of a regression in ${traffic.canary} requests`
   return rollout.hasEnoughEvidence
     ? served

@@ -203,6 +203,18 @@ export const thresholdTable = {
       "Shortest window with traffic",
       "Logs, CPU usage and `history` need this long to give a hint.",
     ),
+    thinTraffic: threshold(
+      720,
+      "per minute",
+      "Requests in a region below which a window does not wait for the harm budget",
+      "Even a full window gives the canary fewer than 1,000 requests, so verification by use has to decide.",
+    ),
+    withHint: threshold(
+      90_000,
+      "time",
+      "Longest wait for a hint to be settled at such traffic",
+      "A frequent fault becomes a suspicion in this time, and a rare one not even in the full window.",
+    ),
     withWorkers: threshold(
       minutes(1),
       "time",

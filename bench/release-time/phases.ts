@@ -5,9 +5,13 @@ export type Phase = { readonly name: string; readonly ms: number }
 type Entry = Pick<TimelineEntry, "at" | "type">
 
 /** Divides the time from a commit to its rollout's success or last event, without gaps. `entries`: oldest first. */
-export function phasesOf(committedAt: number, entries: readonly Entry[]): readonly Phase[] {
+export function phasesOf(
+  committedAt: number,
+  entries: readonly Entry[],
+  first = "noticing the commit",
+): readonly Phase[] {
   const durations = new Map<string, number>()
-  let current = { name: "noticing the commit", since: committedAt }
+  let current = { name: first, since: committedAt }
   let step = 0
   for (const { at, type } of entries) {
     if (type === "provisioning-started") step += 1

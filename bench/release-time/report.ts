@@ -1,5 +1,6 @@
 import type { FixedCosts } from "./fixed-costs.ts"
 import type { RateResult } from "./measure-rate.ts"
+import type { UsersResult } from "./measure-users.ts"
 
 /** Prints a Markdown table with a column for each rate. */
 export function printReport({ application, status }: FixedCosts, runs: readonly RateResult[]): void {
@@ -23,6 +24,17 @@ export function printReport({ application, status }: FixedCosts, runs: readonly 
     `\n\`immunity status\` takes ${status.statusMs}ms, ${status.ratio.toFixed(2)} times Node's start (${status.nodeMs}ms).`,
   )
 }
+
+export const describeUsers = ({
+  users,
+  outcome,
+  requestsPerSecond,
+  load,
+  totalMs,
+  phases,
+}: UsersResult): string =>
+  `${users} users (${requestsPerSecond} requests per second, load ${load}): ${outcome} after ${seconds(totalMs)}` +
+  phases.map(({ name, ms }) => `\n  ${name}: ${seconds(ms)}`).join("")
 
 /** Rollouts may have different steps, so each new name is placed after the phase that preceded it. */
 function phaseNames(runs: readonly RateResult[]): readonly string[] {

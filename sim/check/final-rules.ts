@@ -87,7 +87,7 @@ export function pendingWork(cluster: Cluster): PendingWork | undefined {
         return pending("L3", `${name}: ${plane} has not heard of everything`)
       const problem = engine
         ?.conditions(name)
-        .filter(({ kind }) => kind !== "awaiting-use")
+        .filter(({ kind }) => kind !== "awaiting-use" && kind !== "new-errors")
         .find((one) => one.kind !== "requests-failing" || !check.history.isFailing(name, one.region))
       if (problem) return pending("L1", `${name}: ${plane} reports ${labelOf(problem)}: ${problem.message}`)
     }

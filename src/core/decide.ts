@@ -43,6 +43,7 @@ const facts: ReadonlySet<string> = new Set<Fact["type"]>([
   "evaluated",
   "assessed",
   "usage-assessed",
+  "errors-found",
   "analyzed",
   "status-changed",
   "tick",

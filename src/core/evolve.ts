@@ -306,6 +306,7 @@ function happened(app: Application, recorded: Recorded): Application {
     case "experiment-started":
     case "harm-reported":
     case "diversion-widened":
+    case "errors-announced":
     case "suspicion-ended":
       return withPreviousKept(
         inPool(app, event.rollout, (rollout) => evolveSuspicion(rollout, event, recorded)),

@@ -32,6 +32,7 @@ import { placesOf } from "./state/places.ts"
 import { underway } from "./state/rollout.ts"
 import { handleAssessment } from "./watch/follow-watch.ts"
 import { handleComparison } from "./watch/late-comparison.ts"
+import { announceErrors } from "./watch/new-errors.ts"
 import { handleUsage } from "./watch/usage-faults.ts"
 
 /** Applies a reported fact. A fact that is known already or no longer matters adds no events. */
@@ -85,6 +86,9 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       return undefined
     case "assessed":
       handleAssessment(draft, fact)
+      return undefined
+    case "errors-found":
+      announceErrors(draft, fact.rollout, fact.errors)
       return undefined
     case "usage-assessed":
       handleUsage(draft, fact.assessment)

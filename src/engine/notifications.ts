@@ -196,6 +196,8 @@ function topicOf(event: Event): Topic | undefined {
       return event.state === "calling" && event.attempts > 1 ? undefined : "rollback"
     case "held":
       return event.hold.why === "halted" ? "halt" : "hold"
+    case "errors-announced":
+      return "halt"
     case "abort-started":
       return "rollback"
     // A withdrawal is announced by its hold.
@@ -288,6 +290,7 @@ const labels: Partial<Record<Event["type"], string>> = {
   ...Object.fromEntries(queuedCheckNames.map((name) => [`${name}-halted`, "halted"])),
   "contract-held": "contract migration waiting",
   "drill-ended": "drill failed",
+  "errors-announced": "new error",
   "exploration-passed": "waiting for approval",
   "hook-responded": "hook failed",
   "capacity-lacking": "waiting for capacity",

@@ -146,6 +146,7 @@ function noteOf({ event, at, by, because }: StoredEvent): Span["events"] {
     case "window-extended":
     case "experiment-started":
     case "harm-reported":
+    case "errors-announced":
     case "suspicion-ended":
       return [{ name: event.type, at, attributes: { by, because } }]
     default:

@@ -200,6 +200,8 @@ export function titleOf(event: Event): string {
       return `Experiment: ${experimentLabels[event.experiment]}`
     case "harm-reported":
       return `Worse than before the release: ${causeLabels[event.cause]}`
+    case "errors-announced":
+      return "New error announced"
     case "diversion-widened":
       return "Experiment widened"
     case "suspicion-ended":

@@ -58,6 +58,12 @@ export type Subject =
   | { readonly kind: "external-analysis-failed" }
   | { readonly kind: "history-unreadable" }
   | { readonly kind: "awaiting-use"; readonly region: RegionName; readonly unverified?: readonly string[] }
+  | {
+      readonly kind: "new-errors"
+      readonly region: RegionName
+      readonly rollout?: RolloutNumber | undefined
+      readonly signatures?: readonly string[] | undefined
+    }
   | { readonly kind: "sticky-address-shared" }
   // Traffic. `isIsolated`: only one client's requests fail, and they never worked.
   | { readonly kind: "requests-failing"; readonly region: RegionName; readonly isIsolated?: true }
@@ -177,6 +183,8 @@ export function labelOf(subject: Subject): string {
       return "history"
     case "awaiting-use":
       return `usage ${subject.region}`
+    case "new-errors":
+      return `new errors ${subject.region}`
     case "sticky-address-shared":
       return "sticky"
     case "requests-failing":

@@ -5,7 +5,7 @@ import { acceptEntry } from "../responses/accepted.ts"
 import type { Application } from "../state/application.ts"
 import type { Recorded } from "../state/events.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { type AnySymptom, isShutDown, type SuspicionEvent } from "../state/suspicion.ts"
+import { type AnySymptom, isAboutFailures, isShutDown, type SuspicionEvent } from "../state/suspicion.ts"
 import { inPool, inRegion } from "./update.ts"
 
 export function evolveSuspicion(rollout: Rollout, event: SuspicionEvent, { at, because }: Recorded): Rollout {
@@ -31,8 +31,14 @@ export function evolveSuspicion(rollout: Rollout, event: SuspicionEvent, { at, b
     }
     case "diversion-widened":
       return before ? { ...rest, suspicion: { ...before, symptom: event.symptom } } : rest
-    case "suspicion-ended":
-      return before ? ended(rest, before.symptom, event.dismissed === true, at) : rest
+    case "errors-announced":
+      return { ...rollout, announcedErrors: [...(rollout.announcedErrors ?? []), event.errors] }
+    case "suspicion-ended": {
+      if (!before) return rest
+      const { symptom, step } = before
+      const wasIncident = isAboutFailures(symptom) && (step === "reported" || symptom.kind !== "usage")
+      return ended(wasIncident ? { ...rest, recoveredAt: at } : rest, symptom, event.dismissed === true, at)
+    }
     default:
       return unreachable(event)
   }

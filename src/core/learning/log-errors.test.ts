@@ -48,7 +48,22 @@ it.each([
   ["Error: session xKqPZrTwLmNbVc ended in getUserByID", "Error: session ended in getUserByID"],
   ["Error: authorization failed in basic mode", "Error: authorization failed in basic mode"],
   ["java.lang.NullPointerException: `$(id)` 'x'", "error java.lang.NullPointerException:"],
+  ["[Fri Jan 01 22:00:00.5 2027] [php:error] PHP Fatal error: no order", "PHP Fatal error: no order"],
+  ["Sat, 2 Jan 2027 9:15:02 PM Error: no order", "Error: no order"],
   ['{"level":"error","msg":"constructor"}', "error constructor"],
 ])("the signature of %s holds no values", (line, signature) => {
   expect(countErrors(`${line}\r\n${line}`)).toEqual({ [signature]: 2 })
+})
+
+it("finds the exception below a Python traceback whatever its name, and none in the quoted source", () => {
+  const traceback = `Traceback (most recent call last):
+  File "/app/shop/views.py", line 41, in order
+    raise LookupError(number) from None
+shop.models.Order.DoesNotExist: Order matching query does not exist.
+Listening: again
+`
+  expect(Object.keys(countErrors(traceback))).toEqual([
+    "Traceback most recent call last",
+    "Order matching query does not exist.",
+  ])
 })

@@ -30,10 +30,10 @@ const colours = new RegExp(`${String.fromCharCode(27)}\\[[\\d;]*m`, "g")
 
 /** Errors by their message, those that only the new release logs first, then by how often they came. */
 export function errorsIn(log: string, before: string): readonly LoggedError[] {
-  const known = new Set([...linesOf(before)].map(kindOf))
+  const known = new Set([...linesOf(before)].map(signatureOf))
   const found = new Map<string, LoggedError>()
   for (const line of linesOf(log)) {
-    const kind = kindOf(line)
+    const kind = signatureOf(line)
     const at = time.exec(line)?.[0]
     const path = /\b(?:GET|HEAD|POST|PUT|PATCH|DELETE) (\/[^\s"?]*)|"(?:url|path)":\s*"(\/[^"?]*)/.exec(line)
     found.set(kind, {
@@ -56,24 +56,36 @@ const unknownServerAction = "Failed to find Server Action"
 export function countErrors(log: string): Counts {
   const groups = Map.groupBy(
     linesOf(log).filter((line) => !line.includes(unknownServerAction)),
-    kindOf,
+    signatureOf,
   )
   const frequent = [...groups].sort(([, a], [, b]) => b.length - a.length).slice(0, maxShown)
   return Object.fromEntries(frequent.map(([signature, lines]) => [signature, lines.length]))
 }
 
-const linesOf = (log: string): readonly string[] =>
-  log
+function linesOf(log: string): readonly string[] {
+  let isInTraceback = false
+  return log
     .split("\n")
     .map((line) => line.slice(0, longestLine).replace(colours, ""))
-    .filter(
-      (line) =>
-        errorPattern.test(line) &&
-        !isStack.test(line) &&
-        !lowerLevel.test(line) &&
-        !accessLog.test(line) &&
-        errorPattern.test(line.replace(notAnError, "")),
-    )
+    .filter((line) => {
+      // Python names the exception below its stack, and not every exception is called an error.
+      if (isInTraceback && /^\s/.test(line)) return false
+      const endsTraceback = isInTraceback && /^[\w.]+(:|\s*$)/.test(line)
+      isInTraceback = line.includes("Traceback (most recent call last)")
+      return endsTraceback || reportsError(line)
+    })
+}
+
+const reportsError = (line: string): boolean =>
+  errorPattern.test(line) &&
+  !isStack.test(line) &&
+  !lowerLevel.test(line) &&
+  !accessLog.test(line) &&
+  errorPattern.test(line.replace(notAnError, ""))
+
+/** The words in the dates of syslog, Apache and PHP, which would give an error a new signature every day. */
+const dateInWords =
+  /\b((Mon|Tue|Wed|Thu|Fri|Sat|Sun),? +(\d+ +)?)?(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec) +\d+|(?<=\d) +[AP]M\b/g
 
 const passwordLabel = "(?:pass(?:word|wd|phrase)|pwd|secret)"
 const label = `(?:${passwordLabel}|token|(?:\\b|_|api)key|\\b(?:bearer|user|name|username))`
@@ -94,9 +106,10 @@ const looksRandom = (word: string): boolean =>
  * The signature of an error: the first plain words of its message. Values of any kind are left out, because they
  * vary and may be personal or secret, and signatures are stored.
  */
-function kindOf(line: string): string {
+export function signatureOf(line: string): string {
   const words = messageOf(line)
     .replace(time, "")
+    .replace(dateInWords, "")
     .replace(/"[^"]*"|`[^`]*`|(?<!\w)'[^']*'/g, " ")
     .replace(labelledValue, "")
     .replace(/\bBasic +\S+[A-Z]\S*/g, "Basic")

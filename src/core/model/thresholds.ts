@@ -278,6 +278,32 @@ export const thresholdTable = {
       "The machine may be busier than when the record was made.",
     ),
   },
+  newErrors: {
+    wait: threshold(
+      minutes(1),
+      "time",
+      "Time from a new error or crash until its announcement",
+      "An incident that explains it has usually raised a suspicion by then.",
+    ),
+    transientWait: threshold(
+      minutes(3),
+      "time",
+      "The same for an error about a connection or a timeout, which must also occur three times",
+      "Every release meets a restarting dependency now and then.",
+    ),
+    failures: threshold(
+      7,
+      "requests",
+      "Failed requests beside a new error from which it is announced at once",
+      "An experiment has usually decided by then, unless only some requests fail.",
+    ),
+    shownFor: threshold(
+      minutes(24 * 60),
+      "time",
+      "Time after its last occurrence for which the status shows it",
+      "A nightly job fails only once a day.",
+    ),
+  },
   silence: {
     perRequest: threshold(
       2_000,

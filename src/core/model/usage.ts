@@ -32,7 +32,27 @@ export type RegionUsage = {
   readonly serving: RolloutNumber | undefined
   /** Oldest first. */
   readonly verifications: readonly Verification[]
+  /** False where only errors are recorded, as for an application without requests. */
+  readonly recordsUses: boolean
+  /** The live release, if its errors are recorded. */
+  readonly logging: RolloutNumber | undefined
+  readonly errorWatch: ErrorWatch | undefined
 }
+
+/** A live release whose logged errors and crashes are compared with those of earlier releases. */
+export type ErrorWatch = Pick<Verification, "rollout" | "previous" | "accept" | "clearedAt"> & {
+  /** The signatures of each announcement so far. */
+  readonly announcements: readonly (readonly string[])[]
+  /** The step of an open suspicion about failures. */
+  readonly incident: "experiment" | "reported" | undefined
+  /** Earlier errors belong to an incident that is over. */
+  readonly recoveredAt: Instant
+}
+
+/** `process` is absent for web instances. */
+export type AnnouncedError = { readonly signature: string; readonly process?: string | undefined }
+
+export type NewError = AnnouncedError & { readonly because: string }
 
 /** `state`: the latest one that showed the change. */
 export type UsageChange = Change & Pick<Rule, "severity"> & { readonly state: string }

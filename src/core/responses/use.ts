@@ -24,4 +24,7 @@ export type ReportedUse = Use & { readonly endpoint: string; readonly traits?: T
 /** The state of a write that ended at the sign-in form. */
 export const sentToSignIn = "sign-in"
 
+/** The endpoint of a request that failed at a path whose name the router has not learned, as for a page that never works. */
+export const unnamedEndpoint = "a new or rarely used path"
+
 export const isWrite = (endpoint: string): boolean => !endpoint.startsWith("GET ")

@@ -1,7 +1,7 @@
 import type { RolloutNumber } from "../model/ids.ts"
 import type { Symptom } from "../model/symptom.ts"
 import type { Instant } from "../model/time.ts"
-import type { UsageSymptom } from "../model/usage.ts"
+import { type AnnouncedError, isFailure, type UsageSymptom } from "../model/usage.ts"
 
 export type Experiment =
   /** During a rollout, the release loses its traffic and workers, then its instances, and then gets them back. */
@@ -56,6 +56,12 @@ export type SuspicionEvent =
     }
   /** The symptom has reached further clients or endpoints. */
   | { readonly type: "diversion-widened"; readonly rollout: RolloutNumber; readonly symptom: UsageSymptom }
+  /** The live release has errors or crashes that no earlier one had. That raises no suspicion. */
+  | {
+      readonly type: "errors-announced"
+      readonly rollout: RolloutNumber
+      readonly errors: readonly AnnouncedError[]
+    }
   /** `dismissed`: the release is not suspected of this kind of symptom, or of these changes, again. */
   | { readonly type: "suspicion-ended"; readonly rollout: RolloutNumber; readonly dismissed?: true }
 
@@ -69,6 +75,10 @@ export type Watched = {
   readonly dismissedChanges?: readonly string[] | undefined
   /** When the latest suspicion about its uses ended; earlier uses are no evidence any more. */
   readonly clearedAt?: Instant | undefined
+  /** When the latest incident ended: failures that were reported, or that affected the whole region. */
+  readonly recoveredAt?: Instant | undefined
+  /** The errors of each announcement. */
+  readonly announcedErrors?: readonly (readonly AnnouncedError[])[] | undefined
   /** The previous release was started again for an experiment, and stops after it. */
   readonly hasRestartedPrevious?: true | undefined
   /** The start of the latest comparison after the rollout; earlier measurements belong to other ones. */
@@ -83,6 +93,11 @@ export const usageSuspicionOf = ({ suspicion }: Watched): UsageSuspicion | undef
 
 export const regionSuspicionOf = ({ suspicion }: Watched): Suspicion<Symptom> | undefined =>
   suspicion && isAboutRegion(suspicion) ? suspicion : undefined
+
+export const isAboutFailures = (symptom: AnySymptom): boolean =>
+  symptom.kind === "usage"
+    ? isFailure(symptom)
+    : symptom.kind === "errors" || symptom.kind === "worker-errors"
 
 export const isShutDown = ({ suspicion }: Watched): boolean =>
   suspicion?.step === "shutdown" || (suspicion?.step === "reported" && suspicion.isShutDown)

@@ -94,6 +94,7 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
     case "requests-failing":
     case "requests-succeeding":
     case "awaiting-use":
+    case "new-errors":
     case "release-command-suspected":
     case "region-unreachable":
     case "certificate-missing":

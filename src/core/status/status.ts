@@ -13,6 +13,7 @@ import {
 } from "./description.ts"
 import * as idle from "./idle.ts"
 import { lostWork, refusedUsers } from "./interventions.ts"
+import { newErrors } from "./new-errors.ts"
 import { notesOn } from "./notes.ts"
 import { failingProbes, outage } from "./outage.ts"
 import * as problems from "./problems.ts"
@@ -89,6 +90,7 @@ const ranking: readonly Rule[] = [
   named("Blocked", "wait", commits.quarantined, stoppedRelease),
   named("Schedule failed", "wait", failedSchedules, { topic: "hold" }),
   named("Data at risk", "wait", unkeptFiles),
+  named("Degraded", "wait", newErrors, "none"),
   named("Degraded", "wait", failingProbes, "prolongs-outage"),
   named("Degraded", "wait", source.sourceUnreadable),
   named("Degraded", "wait", problems.remaining),

@@ -49,7 +49,11 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
   const suspicion = rollout?.suspicion
   if (!rollout || !suspicion) return undefined
   const [release, target] = [shortCommit(rollout.release), `${app.app}#${rollout.number}`]
-  const about = { rollout: rollout.number, explains: suspicion, announcement: announcementOf(suspicion) }
+  const about = {
+    rollout: rollout.number,
+    explains: suspicion,
+    announcement: announcementOf(rollout, suspicion),
+  }
   const rollback =
     rollbackAdvice(app, rollout, at, "To roll it back now", suspicion.step === "reported") ??
     "It cannot be rolled back, so push a fix"
@@ -127,7 +131,13 @@ function olderTarget(
 }
 
 /** A report that concerns the release is announced at once, by its event. */
-function announcementOf(suspicion: Suspicion): Announcement {
+function announcementOf({ announcedErrors = [] }: Rollout, suspicion: Suspicion): Announcement {
+  const { symptom } = suspicion
+  if (
+    symptom.kind === "worker-errors" &&
+    announcedErrors.flat().some(({ process }) => process === symptom.process)
+  )
+    return "none"
   if (suspicion.step === "reported") return concernsRelease(suspicion) ? { topic: "halt" } : "prolongs-outage"
   return suspicion.symptom.kind === "usage" ? "none" : "prolongs-outage"
 }

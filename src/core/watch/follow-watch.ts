@@ -11,8 +11,7 @@ import { handleLateFault } from "./late-faults.ts"
 import { carryOn, handleSharedHarm } from "./shared-harm.ts"
 import { endSuspicion, maxStepDuration, obstacleToContinue, reportHarm } from "./suspicions.ts"
 import { limitUsageSuspicion } from "./usage-faults.ts"
-import { verifiedUntil } from "./verification.ts"
-import { watchedIn, watchedUntil } from "./watch.ts"
+import { verifiedUntil, watchedIn, watchedUntil } from "./watch.ts"
 
 export type AssessedFact = Extract<Fact, { type: "assessed" }>
 

@@ -1,20 +1,22 @@
 import { latestServing } from "../instances/traffic.ts"
 import { enabledSignals } from "../model/signals.ts"
-import { thresholds } from "../model/thresholds.ts"
 import type { Instant } from "../model/time.ts"
 import type { RegionUsage, Verification } from "../model/usage.ts"
 import { acceptedChanges } from "../releases/intended-changes.ts"
 import { tolerancesOf } from "../responses/outcome-rules.ts"
 import type { Application, Region } from "../state/application.ts"
 import { activeIn, stableIn } from "../state/places.ts"
-import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
+import { isOpen, type Rollout } from "../state/rollout.ts"
 import { usageSuspicionOf } from "../state/suspicion.ts"
-import { latestIn } from "./watch.ts"
+import { errorWatchIn, recordsErrors } from "./new-errors.ts"
+import { latestIn, verifiedUntil } from "./watch.ts"
 
 /** The releases of a region whose uses are recorded or compared; undefined while no record is kept there. */
 export function usageIn(app: Application, region: Region, now: Instant): RegionUsage | undefined {
   const [serving, stable, active] = [latestServing(app, region), stableIn(app, region), activeIn(app, region)]
-  if (app.removed || !(serving ?? active)?.policy.signals?.usage) return undefined
+  const latest = serving ?? active
+  const recordsUses = latest?.policy.signals?.usage === true
+  if (app.removed || !latest || !(recordsUses || recordsErrors(latest))) return undefined
   const judged = verifiedIn(app, region, now)
   const candidates = [app.rollouts[stable?.from ?? 0], stable, active && isOpen(active) ? active : undefined]
   const verifications = candidates.flatMap((rollout): readonly Verification[] => {
@@ -37,7 +39,13 @@ export function usageIn(app: Application, region: Region, now: Instant): RegionU
       },
     ]
   })
-  return { serving: serving?.number, verifications }
+  return {
+    serving: serving?.number,
+    verifications: recordsUses ? verifications : [],
+    recordsUses,
+    logging: stable && recordsErrors(stable) ? stable.number : undefined,
+    errorWatch: errorWatchIn(app, region, now),
+  }
 }
 
 /** The release whose uses are judged: the latest, during its rollout and until the wait for use ends. */
@@ -49,9 +57,3 @@ export function verifiedIn(app: Application, region: Region, now: Instant): Roll
 
 const isVerifiable = (app: Application, { purpose, from, policy, release }: Rollout): boolean =>
   purpose === "deploy" && from !== undefined && policy.signals?.usage === true && !app.quarantine[release]
-
-/** The latest end of the wait for use. A region without a watch does not wait. */
-export const verifiedUntil = (rollout: Rollout): Instant | undefined =>
-  rollout.phase.name === "succeeded" && regionPolicy(rollout).watch !== undefined
-    ? rollout.phase.at + thresholds.usage.period
-    : undefined

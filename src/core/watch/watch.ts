@@ -1,4 +1,5 @@
 import type { Watch } from "../model/symptom.ts"
+import { thresholds } from "../model/thresholds.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { signalsOf } from "../releases/intended-changes.ts"
 import type { Application, Region } from "../state/application.ts"
@@ -74,6 +75,12 @@ export function watchedUntil(rollout: Rollout): Instant | undefined {
     ? rollout.phase.at + watch
     : undefined
 }
+
+/** The latest end of the wait for use. A region without a watch does not wait. */
+export const verifiedUntil = (rollout: Rollout): Instant | undefined =>
+  rollout.phase.name === "succeeded" && regionPolicy(rollout).watch !== undefined
+    ? rollout.phase.at + thresholds.usage.period
+    : undefined
 
 /** The longest delay between two restarts, and some time for the next crash. */
 const crashLoopEndsAfter: Duration = 90_000

@@ -24,8 +24,9 @@ type Group = {
   readonly instances: readonly AgentInstance[]
 }
 
-/** The errors that a pool's web instances have logged since the previous reading. */
-export type WebErrors = {
+/** The errors that one process type of a pool has logged since the previous reading. */
+export type LogReading = {
+  readonly process: string
   readonly region: RegionName
   readonly pool: RolloutNumber
   readonly at: Instant
@@ -53,7 +54,7 @@ export class ProcessRecorder {
     { readonly point: ProcessPoint; readonly errors: Counts; readonly logSizes: string }
   >()
   #periods = new Map<RegionName, readonly WorkerPeriod[]>()
-  #webErrors: WebErrors[] = []
+  #readings: LogReading[] = []
   #readAt: Instant | undefined
 
   constructor(parts: Parts) {
@@ -64,8 +65,8 @@ export class ProcessRecorder {
     return this.#periods.get(region) ?? []
   }
 
-  takeWebErrors(): readonly WebErrors[] {
-    return this.#webErrors.splice(0)
+  takeReadings(): readonly LogReading[] {
+    return this.#readings.splice(0)
   }
 
   /** Takes one reading, and returns the points that are worth storing: at most one per minute and process type. */
@@ -87,14 +88,13 @@ export class ProcessRecorder {
       const key = `${pool}/${process}`
       const before = known.get(key)
       const logSizes = instances.map(({ id, logSize }) => `${id} ${logSize ?? at}`).join()
-      const read =
-        !readsLogs || (process === web && !state.rollouts[pool]?.policy.signals?.usage)
-          ? undefined
-          : logSizes === before?.logSizes
-            ? {}
-            : await this.#errors(group, servers, signal)
+      const read = !readsLogs
+        ? undefined
+        : logSizes === before?.logSizes
+          ? {}
+          : await this.#errors(group, servers, signal)
       const logged = process === web ? undefined : read
-      if (read && !logged) this.#webErrors.push({ region, pool, at, errors: read })
+      if (read) this.#readings.push({ region, pool, process, at, errors: read })
       if (logged && from < at)
         periods.set(region, [...(periods.get(region) ?? []), { from, to: at, process, errors: logged }])
       const errors = largestCounts([before?.errors ?? {}, logged ?? {}], maxSignatures)

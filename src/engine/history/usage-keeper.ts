@@ -1,16 +1,18 @@
-import { storable, withLoggedErrors, withReportedUse } from "../../core/judge/usage/update-record.ts"
+import { describeErrors } from "../../core/judge/usage/new-errors.ts"
+import { storable, withReportedUse } from "../../core/judge/usage/update-record.ts"
 import { noUsage, type UsageRecord } from "../../core/judge/usage/usage-record.ts"
 import { type Verified, verify } from "../../core/judge/usage/verify.ts"
 import type { RegionName } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
-import type { RegionUsage, UsageAssessment } from "../../core/model/usage.ts"
+import type { RegionUsage } from "../../core/model/usage.ts"
 import { usageIn } from "../../core/watch/verification.ts"
 import type { Clock } from "../../ports/clock.ts"
 import { trafficResolution } from "../../ports/traffic-history.ts"
 import type { ConditionSet } from "../condition-set.ts"
 import type { Dependencies } from "../dependencies.ts"
 import type { Ledger } from "../journal/ledger.ts"
-import type { WebErrors } from "./process-recorder.ts"
+import { withProcessErrors } from "./process-errors.ts"
+import type { LogReading } from "./process-recorder.ts"
 
 type History = NonNullable<Dependencies["history"]>
 
@@ -37,7 +39,7 @@ export class UsageKeeper {
     this.#history = history
   }
 
-  async update(logged: readonly WebErrors[], signal: AbortSignal): Promise<void> {
+  async update(logged: readonly LogReading[], signal: AbortSignal): Promise<void> {
     const { state } = this.#ledger
     const wanted = new Map(
       state.regions.map((region) => [region.name, usageIn(state, region, this.#clock.now())]),
@@ -48,13 +50,20 @@ export class UsageKeeper {
       const kept = this.#regions.get(region) ?? (await this.#load(region))
       for (const use of this.#history.traffic.uses.take(state.app, region))
         kept.record = withReportedUse(kept.record, usage, use)
-      for (const { pool, errors, at } of logged.filter((one) => one.region === region))
-        kept.record = withLoggedErrors(kept.record, pool, errors, at)
-      const assessment = this.#verify(region, kept, usage)
+      kept.record = withProcessErrors(kept.record, state, region, logged)
+      const { assessment, errors } = this.#verify(region, kept, usage)
       if (assessment?.symptom || assessment?.evidence)
         await this.#ledger.apply({
           type: "usage-assessed",
           assessment,
+          at: this.#clock.now(),
+          by: "immunity",
+        })
+      if (usage.errorWatch && errors?.due.length)
+        await this.#ledger.apply({
+          type: "errors-found",
+          rollout: usage.errorWatch.rollout,
+          errors: errors.due,
           at: this.#clock.now(),
           by: "immunity",
         })
@@ -70,19 +79,29 @@ export class UsageKeeper {
     return kept
   }
 
-  #verify(region: RegionName, kept: Kept, usage: RegionUsage): UsageAssessment | undefined {
+  #verify(region: RegionName, kept: Kept, usage: RegionUsage): Verified {
     const at = this.#clock.now()
     const key = JSON.stringify([usage, Math.floor(at / trafficResolution)])
     if (kept.latest?.record !== kept.record || kept.latest.key !== key)
       kept.latest = { ...verify(kept.record, usage, at), key }
-    const { record, assessment, progress, compared } = kept.latest
+    const { record, progress, compared, errors } = kept.latest
     kept.record = record
     this.#history.traffic.uses.setCompared(this.#ledger.app, region, compared)
     this.#conditions.set(
       { kind: "awaiting-use", region, unverified: progress?.unverified },
       progress?.message,
     )
-    return assessment
+    const current = errors?.current ?? []
+    this.#conditions.set(
+      {
+        kind: "new-errors",
+        region,
+        rollout: usage.errorWatch?.rollout,
+        signatures: current.map(({ signature }) => signature),
+      },
+      current.length > 0 ? describeErrors(current) : undefined,
+    )
+    return kept.latest
   }
 
   async #save(region: RegionName, kept: Kept, isUrgent: boolean): Promise<void> {
@@ -99,5 +118,6 @@ export class UsageKeeper {
     this.#regions.delete(region)
     this.#history.traffic.uses.setCompared(this.#ledger.app, region, [])
     this.#conditions.clear({ kind: "awaiting-use", region })
+    this.#conditions.clear({ kind: "new-errors", region })
   }
 }

@@ -1,7 +1,9 @@
 import type { Condition } from "../../core/conditions/condition.ts"
+import { describeErrors } from "../../core/judge/usage/new-errors.ts"
 import { storable, withLoggedErrors, withReportedUse } from "../../core/judge/usage/update-record.ts"
 import { noUsage, type UsageRecord } from "../../core/judge/usage/usage-record.ts"
-import { type Progress, verify } from "../../core/judge/usage/verify.ts"
+import { type Verified, verify } from "../../core/judge/usage/verify.ts"
+import { countErrors } from "../../core/learning/log-errors.ts"
 import type { Policy, RegionPolicy } from "../../core/model/policy.ts"
 import type { Duration } from "../../core/model/time.ts"
 import type { ReportedUse } from "../../core/responses/use.ts"
@@ -11,6 +13,8 @@ import { statusOf } from "../../core/status/status.ts"
 import { usageIn } from "../../core/watch/verification.ts"
 import { release } from "../../testing/core-scenarios.ts"
 import { CoreWorld } from "../../testing/core-world.ts"
+import { withProcessErrors } from "./process-errors.ts"
+import type { LogReading } from "./process-recorder.ts"
 import { watchedPolicy } from "./watched-service.fixture.ts"
 
 export const usagePolicy = (more: Partial<Policy> = {}, region: Partial<RegionPolicy> = {}): Policy =>
@@ -43,7 +47,8 @@ export class UsedService {
   respond: (commit: string, endpoint: string, client: number) => Outcome = () => 200
   /** The commit that gets all requests that are not diverted, while it has a weight. */
   canary: string | undefined
-  #progress: Progress | undefined
+  #verified: Verified | undefined
+  readonly #readings: LogReading[] = []
 
   get region(): Region {
     const region = this.world.region("prod")
@@ -52,7 +57,14 @@ export class UsedService {
   }
 
   get conditions(): readonly Condition[] {
-    return this.#progress ? [{ kind: "awaiting-use", region: "prod", ...this.#progress }] : []
+    const progress = this.#verified?.progress
+    const errors = this.#verified?.errors?.current ?? []
+    const signatures = errors.map(({ signature }) => signature)
+    const about = { region: "prod", rollout: this.region.stable, signatures, message: describeErrors(errors) }
+    return [
+      ...(progress ? [{ kind: "awaiting-use", region: "prod", ...progress } as const] : []),
+      ...(errors.length > 0 ? [{ kind: "new-errors", ...about } as const] : []),
+    ]
   }
 
   get status(): string {
@@ -66,6 +78,7 @@ export class UsedService {
     return this.world.events.flatMap(({ event }) => {
       if (event.type === "experiment-started") return event.experiment
       if (event.type === "harm-reported") return `reported ${event.cause}`
+      if (event.type === "errors-announced") return "announced"
       if (event.type === "held") return event.hold.why
       return event.type === "suspicion-ended" ? "ended" : event.type === "abort-started" ? "rollback" : []
     })
@@ -99,6 +112,12 @@ export class UsedService {
     this.#assess()
   }
 
+  /** A process of the live release writes this to its log, whatever its requests do. */
+  log(text: string, process = "web"): void {
+    const [pool = 0, at] = [this.region.stable, this.world.now]
+    this.#readings.push({ region: "prod", pool, process, at, errors: countErrors(text) })
+  }
+
   restart(): void {
     this.record = JSON.parse(JSON.stringify(storable(this.record)))
   }
@@ -126,9 +145,15 @@ export class UsedService {
     const { world } = this
     const usage = usageIn(world.state, this.region, world.now)
     if (!usage) return
-    const { record, assessment, progress } = verify(this.record, usage, world.now)
+    const logged = withProcessErrors(this.record, world.state, "prod", this.#readings.splice(0))
+    this.#verified = verify(logged, usage, world.now)
+    const { record, assessment, errors } = this.#verified
     this.record = record
-    this.#progress = progress
     if (assessment) world.dispatch({ type: "usage-assessed", assessment }, "immunity")
+    if (usage.errorWatch && errors?.due.length)
+      world.dispatch(
+        { type: "errors-found", rollout: usage.errorWatch.rollout, errors: errors.due },
+        "immunity",
+      )
   }
 }

@@ -111,7 +111,7 @@ export class Watcher {
       this.#readAt = this.#clock.mono()
       await this.#record(await this.#processes.read(state, cluster, signal))
     }
-    await this.#usage.update(this.#processes.takeWebErrors(), signal)
+    await this.#usage.update(this.#processes.takeReadings(), signal)
     const known = new Map<RolloutNumber, Known>()
     for (const watch of watchesOf(state, this.#clock.now())) {
       const own = this.#known.get(watch.rollout) ?? (await this.#load(watch))

@@ -1,6 +1,7 @@
 import { namesSignIn } from "../../core/model/visits.ts"
+import { serverErrors } from "../../core/responses/outcomes.ts"
 import type { Traits } from "../../core/responses/traits.ts"
-import { sentToSignIn } from "../../core/responses/use.ts"
+import { sentToSignIn, unnamedEndpoint } from "../../core/responses/use.ts"
 import type { UseJson } from "../../protocol/router.ts"
 import { copyOf } from "../endpoints/copy-of.ts"
 import type { RequestEndpoints } from "../endpoints/request-endpoints.ts"
@@ -158,10 +159,10 @@ export class FollowedRequest {
         ...ids,
         states,
       })
-    if (!template || template.isFile || template.isTelemetry) return
+    if (template ? template.isFile || template.isTelemetry : !states.some(serverErrors)) return
     // Only the request from which a template was learned finds it this late.
-    if (!endpoints.template) this.#log.addNamed(template, (path) => endpoints.templateOf(path))
-    const endpoint = `${request.method} ${template.name}`
+    if (template && !endpoints.template) this.#log.addNamed(template, (path) => endpoints.templateOf(path))
+    const endpoint = template ? `${request.method} ${template.name}` : unnamedEndpoint
     const admitted = this.#log.admit(endpoint, pool, ids.client, Date.now())
     this.#isSample = admitted === "sample"
     if (admitted !== "no") this.#use = { endpoint, pool, ...ids, states, ...more }

@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest"
+import { unnamedEndpoint } from "../../core/responses/use.ts"
 import { fetchFrom, instance, named, pool, routeTo, TestRouter } from "../router.fixture.ts"
 import { clientIdsOf } from "./client-ids.ts"
 import { Sittings } from "./sittings.ts"
@@ -61,6 +62,13 @@ describe("the uses of a route", () => {
     expect(await uses()).toEqual([])
     await send("POST /hooks/pay")
     expect((await uses()).map(({ endpoint }) => endpoint)).toEqual(Array(5).fill("POST /hooks/pay"))
+  })
+
+  it("include a failure at a path that has never worked, without the path", async () => {
+    const { uses, send } = await openApp([])
+    await send("GET /backup?status=404")
+    await send("GET /reports?status=500")
+    expect((await uses()).map(({ endpoint }) => endpoint)).toEqual([unnamedEndpoint])
   })
 
   it("mark the refusals that an expired session would explain", async () => {

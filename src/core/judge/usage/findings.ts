@@ -3,7 +3,7 @@ import type { Strength } from "../../model/finding.ts"
 import { countOfNoun, listOf } from "../../model/format-numbers.ts"
 import { outOf, type Proportion, rateOf } from "../../model/proportion.ts"
 import { thresholds } from "../../model/thresholds.ts"
-import type { Duration, Instant } from "../../model/time.ts"
+import type { Instant } from "../../model/time.ts"
 import type { ClientId, UsageChange, Verification } from "../../model/usage.ts"
 import { namesSignIn } from "../../model/visits.ts"
 import { is, responseRules } from "../../responses/rules.ts"
@@ -20,7 +20,7 @@ import {
   pastOf,
   shownIn,
 } from "./observations.ts"
-import type { UsageRecord } from "./usage-record.ts"
+import { follows, type UsageRecord } from "./usage-record.ts"
 
 /** One rule that a release breaks, at one endpoint or at several. A record alone proves nothing. */
 export type UsageFinding = {
@@ -41,9 +41,6 @@ type Group = {
 }
 
 const { evidence, usage } = thresholds
-
-/** Logs are read every ten to twenty seconds. */
-const loggedWithin: Duration = 30_000
 
 /** The evidence on every endpoint of a release that is still compared with the record. */
 export function observedIn(record: UsageRecord, verification: Verification): readonly Observed[] {
@@ -163,11 +160,9 @@ function newErrorBeside(
   { errors }: UsageRecord,
   lastGood: number,
 ): string | undefined {
-  return Object.entries(errors).find(([, { firstPool, latest }]) => {
-    if (firstPool <= lastGood) return false
-    const followed = affected.filter((use) =>
-      latest.some(({ at, pool }) => pool === use.pool && at >= use.at - 1_000 && at <= use.at + loggedWithin),
-    )
+  return Object.entries(errors).find(([, { firstPool, latest, process }]) => {
+    if (firstPool <= lastGood || process !== undefined) return false
+    const followed = affected.filter((use) => latest.some((reading) => follows(reading, use)))
     return followed.length >= 2
   })?.[0]
 }

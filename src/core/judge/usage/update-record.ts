@@ -1,22 +1,39 @@
+import { sumOf } from "../../model/counts.ts"
 import type { RolloutNumber } from "../../model/ids.ts"
 import { mapValues } from "../../model/map-values.ts"
 import type { Counts } from "../../model/signals.ts"
 import { thresholds } from "../../model/thresholds.ts"
 import type { Duration, Instant } from "../../model/time.ts"
 import type { RegionUsage } from "../../model/usage.ts"
-import { isWrite, type ReportedUse, type Use } from "../../responses/use.ts"
+import { serverErrors, successes } from "../../responses/outcomes.ts"
+import { count } from "../../responses/rules.ts"
+import { isWrite, type ReportedUse, type Use, unnamedEndpoint } from "../../responses/use.ts"
 import { isRefused, isUsual, noBehaviour, traitKey, withUse } from "./behaviour.ts"
 import { unusualTraits } from "./checks.ts"
-import type { Behaviour, EndpointEvidence, EndpointRecord, UsageRecord } from "./usage-record.ts"
+import {
+  type Behaviour,
+  type EndpointEvidence,
+  type EndpointRecord,
+  type LoggedErrorRecord,
+  noUsage,
+  timesPerError,
+  type UsageRecord,
+} from "./usage-record.ts"
 
-const limits = { endpoints: 200, usesPerPool: 50, errors: 200, timesPerError: 10 }
+const limits = { endpoints: 200, usesPerPool: 50, errors: 200, mishaps: 100 }
+
+/** The successful requests that tell a program which uses the application from a scanner. */
+const regularClient = 10
 
 /** The evidence keeps one use of a client in this time, so that a polling tab does not displace the other clients. */
 const spacing: Duration = 10_000
 
 /** Adds a use to the evidence on its release if that is compared at this endpoint, or else to the record. */
-export function withReportedUse(record: UsageRecord, region: RegionUsage, use: ReportedUse): UsageRecord {
+export function withReportedUse(before: UsageRecord, region: RegionUsage, use: ReportedUse): UsageRecord {
+  if (!region.recordsUses) return before
   const { endpoint, pool } = use
+  const record = withMishap(before, use)
+  if (endpoint === unnamedEndpoint) return record
   const known = record.endpoints[endpoint]
   if (use.isExplained && !(known && isPublic(endpoint, known))) return record
   const compared = region.verifications.filter(
@@ -68,21 +85,60 @@ function withLatest(
   return all.filter((one) => one !== busiest[0])
 }
 
-/** Adds the errors that a release's web instances have logged since the previous reading. */
+/** Keeps a request that did not work, so that a logged error can be related to it. */
+function withMishap(record: UsageRecord, use: ReportedUse): UsageRecord {
+  const hasFailed = use.states.some(serverErrors)
+  if (!hasFailed && !isRefused(use)) return record
+  const { at, pool, client, endpoint } = use
+  const isOwnMistake = !hasFailed || !isExpectedToWork(record, use)
+  const all = [...(record.mishaps ?? []), { at, pool, client, endpoint, isOwnMistake }]
+  if (all.length <= limits.mishaps) return { ...record, mishaps: all }
+  const [busiest = []] = [...Map.groupBy(all, (one) => one.client).values()].sort(
+    (a, b) => b.length - a.length,
+  )
+  const dropped = busiest.length > limits.mishaps / 2 ? busiest[0] : all[0]
+  return { ...record, mishaps: all.filter((one) => one !== dropped) }
+}
+
+/** A browser sends what the pages ask for. A program must have worked at this endpoint, or often if the endpoint is new. */
+function isExpectedToWork({ endpoints, trials }: UsageRecord, use: ReportedUse): boolean {
+  if (use.isBrowser) return true
+  const successesAt = (endpoint: string): number =>
+    sumOf([endpoints[endpoint], trials[use.pool]?.[endpoint]?.behaviour], (behaviour) =>
+      count(behaviour?.clients[use.client]?.outcomes ?? {}, successes),
+    )
+  if (successesAt(use.endpoint) > 0) return true
+  const isNew = !isUsual(endpoints[use.endpoint] ?? noBehaviour)
+  return isNew && sumOf(Object.keys(endpoints), successesAt) >= regularClient
+}
+
+/** Adds the errors that a release has logged since the previous reading, or its crash. */
 export function withLoggedErrors(
   record: UsageRecord,
   pool: RolloutNumber,
   logged: Counts,
   at: Instant,
+  source: Pick<LoggedErrorRecord, "process" | "isCrash"> = {},
 ): UsageRecord {
-  const updated = Object.keys(logged).map((signature) => {
+  const updated = Object.entries(logged).flatMap(([signature, lines]) => {
     const { firstPool = pool, latest = [] } = record.errors[signature] ?? {}
-    const times = [...latest, { at, pool }].slice(-limits.timesPerError)
-    return [signature, { firstPool: Math.min(firstPool, pool), latest: times }] as const
+    // The latest crash is reported in every turn.
+    if (source.isCrash && latest.some((reading) => reading.at >= at)) return []
+    const readings = [...latest, { at, pool, lines }].slice(-timesPerError)
+    return [[signature, { firstPool: Math.min(firstPool, pool), latest: readings, ...source }] as const]
   })
   if (updated.length === 0) return record
   const errors = { ...record.errors, ...Object.fromEntries(updated) }
   return { ...record, errors: newest(errors, limits.errors, ({ latest }) => latest.at(-1)?.at ?? 0) }
+}
+
+/** The record without the parts that are turned off. It notes from which release on errors are recorded. */
+export function withSettings(record: UsageRecord, { recordsUses, logging }: RegionUsage): UsageRecord {
+  const { errors, endpoints, mishaps } = record
+  const logsReadSince = logging === undefined ? undefined : (record.logsReadSince ?? logging)
+  if (!recordsUses && (mishaps || Object.keys(endpoints).length > 0))
+    return { ...noUsage, errors, logsReadSince }
+  return logsReadSince === record.logsReadSince ? record : { ...record, logsReadSince }
 }
 
 function newest<T>(
@@ -99,7 +155,7 @@ function newest<T>(
 }
 
 /** The record without the names of JSON fields that only one client has received. */
-export function storable({ endpoints, trials, errors }: UsageRecord): UsageRecord {
+export function storable({ endpoints, trials, ...rest }: UsageRecord): UsageRecord {
   const shared = <T extends Behaviour>(behaviour: T): T => ({
     ...behaviour,
     traits: Object.fromEntries(
@@ -111,6 +167,6 @@ export function storable({ endpoints, trials, errors }: UsageRecord): UsageRecor
     trials: mapValues(trials, (own) =>
       mapValues(own, (evidence) => ({ ...evidence, behaviour: shared(evidence.behaviour) })),
     ),
-    errors,
+    ...rest,
   }
 }

@@ -1,6 +1,6 @@
 import type { RolloutNumber } from "../../model/ids.ts"
 import type { Counts } from "../../model/signals.ts"
-import type { Instant } from "../../model/time.ts"
+import type { Duration, Instant } from "../../model/time.ts"
 import type { ClientId } from "../../model/usage.ts"
 import type { Use } from "../../responses/use.ts"
 
@@ -45,7 +45,24 @@ export type EndpointEvidence = {
 export type LoggedErrorRecord = {
   /** The oldest release that has logged it. */
   readonly firstPool: RolloutNumber
-  readonly latest: readonly { readonly at: Instant; readonly pool: RolloutNumber }[]
+  readonly latest: readonly Reading[]
+  /** The background process that had it last; absent for web instances. */
+  readonly process?: string | undefined
+  readonly isCrash?: true | undefined
+}
+
+/** One reading of a release's logs that contained an error. */
+export type Reading = {
+  readonly at: Instant
+  readonly pool: RolloutNumber
+  readonly lines?: number | undefined
+}
+
+/** A request that failed or was refused, at any endpoint. */
+export type Mishap = Pick<Use, "at" | "pool" | "client"> & {
+  readonly endpoint: string
+  /** It was refused, or came from a client whose requests have never worked. */
+  readonly isOwnMistake: boolean
 }
 
 /** The behaviour of one region's endpoints, and the evidence on the releases that are compared with it. */
@@ -55,6 +72,19 @@ export type UsageRecord = {
   readonly trials: Readonly<Record<RolloutNumber, Readonly<Record<string, EndpointEvidence>>>>
   /** By signature. */
   readonly errors: Readonly<Record<string, LoggedErrorRecord>>
+  /** The oldest release whose errors and crashes have been recorded, for all of its processes. */
+  readonly logsReadSince?: RolloutNumber | undefined
+  /** The latest ones, oldest first. */
+  readonly mishaps?: readonly Mishap[] | undefined
 }
+
+export const timesPerError = 30
+
+/** Logs are read every ten to twenty seconds. */
+const loggedWithin: Duration = 30_000
+
+/** Whether a request may have caused an error of this reading. */
+export const follows = ({ at, pool }: Reading, use: Pick<Use, "at" | "pool">): boolean =>
+  pool === use.pool && at >= use.at - 1_000 && at <= use.at + loggedWithin
 
 export const noUsage: UsageRecord = { endpoints: {}, trials: {}, errors: {} }

@@ -17,7 +17,8 @@ import { isWrite } from "../../responses/use.ts"
 import { isUsual, merged } from "./behaviour.ts"
 import { evidenceOn } from "./experiment.ts"
 import { findingsIn, observedIn, type UsageFinding } from "./findings.ts"
-import { isComparedWith } from "./update-record.ts"
+import { type NewErrors, newErrorsIn } from "./new-errors.ts"
+import { isComparedWith, withSettings } from "./update-record.ts"
 import type { EndpointEvidence, UsageRecord } from "./usage-record.ts"
 
 /** `message` names only the first few of the `unverified` endpoints. */
@@ -31,6 +32,8 @@ export type Verified = {
   readonly progress: Progress | undefined
   /** The endpoints at which the judged release is still compared with the record. */
   readonly compared: readonly string[]
+  /** Undefined unless a live release is watched for errors. */
+  readonly errors: NewErrors | undefined
 }
 
 /** `changed`: an operator has accepted that it behaves differently now. */
@@ -40,7 +43,9 @@ const { usage } = thresholds
 
 /** Compares a region's releases with its record, and lets what they have shown to work become the record. */
 export function verify(before: UsageRecord, region: RegionUsage, now: Instant): Verified {
-  let current: Verified = { record: before, assessment: undefined, progress: undefined, compared: [] }
+  const record = withSettings(before, region)
+  const errors = region.errorWatch && newErrorsIn(record, region.errorWatch, now)
+  let current: Verified = { record, assessment: undefined, progress: undefined, compared: [], errors }
   for (const verification of region.verifications)
     current = { ...current, ...verifyOne(current.record, verification, now) }
   const open = Object.entries(current.record.trials).filter(([pool]) =>

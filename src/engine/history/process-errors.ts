@@ -1,0 +1,35 @@
+import { withLoggedErrors } from "../../core/judge/usage/update-record.ts"
+import type { UsageRecord } from "../../core/judge/usage/usage-record.ts"
+import { signatureOf } from "../../core/learning/log-errors.ts"
+import type { RegionName } from "../../core/model/ids.ts"
+import type { Application } from "../../core/state/application.ts"
+import { stableIn } from "../../core/state/places.ts"
+import { web } from "../../core/state/process-types.ts"
+import { recordsErrors } from "../../core/watch/new-errors.ts"
+import type { LogReading } from "./process-recorder.ts"
+
+/** Adds a region's logged errors to its record, and the latest crash of each process of its live release. */
+export function withProcessErrors(
+  before: UsageRecord,
+  app: Application,
+  name: RegionName,
+  readings: readonly LogReading[],
+): UsageRecord {
+  const region = app.regions.find((known) => known.name === name)
+  // Dependencies are often down during maintenance.
+  if (!region || region.maintenance) return before
+  let record = before
+  for (const { pool, process, errors, at } of readings.filter((one) => one.region === name))
+    record = withLoggedErrors(record, pool, errors, at, process === web ? {} : { process })
+  const live = stableIn(app, region)
+  if (live?.phase.name !== "succeeded" || !recordsErrors(live)) return record
+  for (const [process, { at, because, total }] of Object.entries(live.restarts ?? {})) {
+    if (at < live.phase.at || total === 0) continue
+    const crash = { [`${process} crashed: ${signatureOf(because)}`]: 1 }
+    record = withLoggedErrors(record, live.number, crash, at, {
+      isCrash: true,
+      ...(process !== web && { process }),
+    })
+  }
+  return record
+}

@@ -1,22 +1,26 @@
 // Replaces the tracker's database.js, so that real processes share their sessions and tickets.
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync } from "node:fs"
+import { DatabaseSync } from "node:sqlite"
 
-/** The part of a Map that the tracker uses, with a file for each entry. */
+mkdirSync("data", { recursive: true })
+const sqlite = new DatabaseSync("data/tracker.sqlite", { timeout: 5_000 })
+sqlite.exec("pragma journal_mode = wal; pragma synchronous = off")
+
+/** The part of a Map that the tracker uses. */
 function table(name) {
-  const folder = `data/${name}`
-  mkdirSync(folder, { recursive: true })
-  const fileOf = (key) => `${folder}/${encodeURIComponent(key)}.json`
-  const has = (key) => existsSync(fileOf(key))
+  sqlite.exec(`create table if not exists ${name} (key text primary key, value text)`)
+  const get = (key) => {
+    const row = sqlite.prepare(`select value from ${name} where key = ?`).get(String(key))
+    return row && JSON.parse(row.value)
+  }
   return {
-    has,
-    get: (key) => (has(key) ? JSON.parse(readFileSync(fileOf(key), "utf8")) : undefined),
-    set(key, value) {
-      writeFileSync(`data/${process.pid}.new`, JSON.stringify(value))
-      renameSync(`data/${process.pid}.new`, fileOf(key))
-    },
-    delete: (key) => rmSync(fileOf(key), { force: true }),
+    get,
+    has: (key) => get(key) !== undefined,
+    set: (key, value) =>
+      sqlite.prepare(`replace into ${name} values (?, ?)`).run(String(key), JSON.stringify(value)),
+    delete: (key) => sqlite.prepare(`delete from ${name} where key = ?`).run(String(key)),
     get size() {
-      return readdirSync(folder).length
+      return sqlite.prepare(`select count(*) as size from ${name}`).get().size
     },
   }
 }

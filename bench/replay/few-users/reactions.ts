@@ -2,7 +2,7 @@ import { sleep } from "../../../src/testing/wait.ts"
 import type { Release } from "./deployment.ts"
 import type { Scheduled } from "./schedule.ts"
 
-/** Something that Immunity did about a release. `how` is a phase, `halted`, or the reported cause. */
+/** Something that Immunity did about a release. `how` is a phase, `halted`, `new error`, or the reported cause. */
 export type Reaction = { readonly at: number; readonly how: string; readonly because: string }
 
 export function stopOf(release: Release): Reaction | undefined {
@@ -34,8 +34,17 @@ export function harmReportsOf(release: Release): readonly Reaction[] {
     )
 }
 
-export const announcementOf = (release: Release): Reaction | undefined =>
-  harmReportsOf(release).find(({ how }) => how !== "external")
+export function announcementOf(release: Release): Reaction | undefined {
+  const number = release.rollout()?.number
+  const errors = release
+    .events()
+    .flatMap(({ at, because, event }) =>
+      event.type === "errors-announced" && event.rollout === number ? { at, how: "new error", because } : [],
+    )
+  return [...harmReportsOf(release).filter(({ how }) => how !== "external"), ...errors].sort(
+    (a, b) => a.at - b.at,
+  )[0]
+}
 
 /** Waits until `isOver`, or until the release has been in use for `useMs`. */
 export async function watch(release: Scheduled, useMs: number, isOver: () => unknown): Promise<void> {

@@ -37,6 +37,15 @@ export const isSampled = (traits: Traits | undefined): traits is Traits =>
 export const isUsual = ({ counts }: Behaviour): boolean =>
   count(counts, successes) >= thresholds.usage.verified
 
+/** How often anonymous clients were served and refused. */
+export function anonymousAccess({ traits }: Behaviour): {
+  readonly served: number
+  readonly refused: number
+} {
+  const { served = 0, refused = 0 } = traits[traitKey({ kind: "access", name: "" })]?.states ?? {}
+  return { served, refused }
+}
+
 export function withUse(before: Behaviour, use: ReportedUse): Behaviour {
   const { at, states, traits } = use
   const latest = before.clients[use.client] ?? before.clients[use.origin]

@@ -6,8 +6,8 @@ import { thresholds } from "../../model/thresholds.ts"
 import type { Instant } from "../../model/time.ts"
 import type { ClientId, UsageChange, Verification } from "../../model/usage.ts"
 import { namesSignIn } from "../../model/visits.ts"
-import { is, responseRules } from "../../responses/rules.ts"
-import { isWrite } from "../../responses/use.ts"
+import { is, type ResponseRule, responseRules } from "../../responses/rules.ts"
+import { isWrite, sentToSignIn } from "../../responses/use.ts"
 import { excessLogE } from "../unpaired.ts"
 import { hasSucceeded, isRefused } from "./behaviour.ts"
 import { rulesOf } from "./checks.ts"
@@ -19,6 +19,7 @@ import {
   occasionsOf,
   pastOf,
   shownIn,
+  wasSignedIn,
 } from "./observations.ts"
 import { follows, type UsageRecord } from "./usage-record.ts"
 
@@ -47,7 +48,9 @@ export function observedIn(record: UsageRecord, verification: Verification): rea
   const rules = rulesOf(verification)
   return Object.entries(record.trials[verification.rollout] ?? {}).flatMap(([endpoint, evidence]) => {
     const known = record.endpoints[endpoint]
-    const observed = known ? observedAt(endpoint, known, evidence, rules) : []
+    const observed = known
+      ? observedAt(endpoint, known, evidence, rules, (use) => wasSignedIn(record, use))
+      : []
     return observed.filter(({ rule }) => verification.signals.includes(rule.signal))
   })
 }
@@ -131,6 +134,7 @@ function findingOf(group: Group, record: UsageRecord, verification: Verification
     occasions.k >= needed &&
     (clients.length > 1 || error !== undefined || countsAlone(group, affected))
   const isFailure =
+    locksEverybodyOut(group) ||
     refusesItsOwnForms(group, record, verification) ||
     (error !== undefined && rule.path === responseRules.brokenPage.path)
   const endpoints = parts.map(({ endpoint }) => endpoint)
@@ -174,18 +178,27 @@ function countsAlone({ parts }: Group, [use]: readonly ObservedUse[]): boolean {
   return parts.every(({ record }) => Object.keys(record.clients).every((id) => own.includes(id)))
 }
 
+/** A sign-in is refused in many ways: with a 4xx status, by showing the form again, or by starting no session. */
+const locksEverybodyOut = ({ parts, observations }: Group): boolean =>
+  parts.every(
+    ({ endpoint, rule }) =>
+      isWrite(endpoint) && namesSignIn(endpoint) && (isRejection(rule) || rule.onCanary(sentToSignIn)),
+  ) && observations.every(({ isBrowser, shown }) => isBrowser && shown !== undefined)
+
+const isRejection = ({ finds }: ResponseRule): boolean => finds === responseRules.rejected.finds
+
 const isGone = is("status:404", "status:405", "status:410")
 
 /**
- * A refusal may be a new permission or a removed feature. It is a failure if nobody can sign in, or if the release
- * refuses the forms of its own pages at more endpoints than it accepts writes.
+ * A refusal may be a new permission or a removed feature. It is a failure if the release refuses the forms of its own
+ * pages at more endpoints than it accepts writes.
  */
 function refusesItsOwnForms(group: Group, record: UsageRecord, { rollout }: Verification): boolean {
   const { parts, observations } = group
   const isTotal =
-    parts.every(({ endpoint, rule }) => isWrite(endpoint) && rule.finds === responseRules.rejected.finds) &&
+    parts.every(({ endpoint, rule }) => isWrite(endpoint) && isRejection(rule)) &&
     observations.every(({ isBrowser, shown }) => isBrowser && shown !== undefined && !isGone(shown))
-  if (!isTotal || parts.every(({ endpoint }) => namesSignIn(endpoint))) return isTotal
+  if (!isTotal) return false
   const working = Object.entries(record.endpoints).filter(([endpoint, { pool, clients }]) => {
     if (!isWrite(endpoint) || namesSignIn(endpoint)) return false
     if (pool === rollout) return Object.values(clients).some(({ isBrowser }) => isBrowser)

@@ -3,12 +3,12 @@ import { thresholds } from "../../model/thresholds.ts"
 import type { Instant } from "../../model/time.ts"
 import type { ClientId } from "../../model/usage.ts"
 import { namesSignIn } from "../../model/visits.ts"
-import { anyOf, failures, responses } from "../../responses/outcomes.ts"
-import { count, type ResponseRule, responseRules, type States } from "../../responses/rules.ts"
-import { sentToSignIn, type Use } from "../../responses/use.ts"
-import { hasSucceeded } from "./behaviour.ts"
+import { anyOf, failures, redirects, responses, successes } from "../../responses/outcomes.ts"
+import { count, is, type ResponseRule, responseRules, type States } from "../../responses/rules.ts"
+import { isWrite, sentToSignIn, type Use } from "../../responses/use.ts"
+import { anonymousAccess, hasSucceeded } from "./behaviour.ts"
 import { checksOf } from "./checks.ts"
-import type { Behaviour, EndpointEvidence, EndpointRecord } from "./usage-record.ts"
+import type { Behaviour, EndpointEvidence, EndpointRecord, UsageRecord } from "./usage-record.ts"
 
 /** A use that is evidence for one rule. */
 export type ObservedUse = Use & {
@@ -38,6 +38,7 @@ export function observedAt(
   record: EndpointRecord,
   { uses }: EndpointEvidence,
   rules: readonly ResponseRule[],
+  isMember: (use: Use) => boolean,
 ): readonly Observed[] {
   return checksOf(rules, record, uses).map(({ rule, before, statesIn }) => {
     const hasWorked = (use: Use): boolean => hasSucceeded(use) && !use.states.some(isMishap(rule))
@@ -46,6 +47,8 @@ export function observedAt(
       if (!states) return []
       const hasPast =
         pastOf(record, use, rule) !== undefined ||
+        // A session may last longer than the record, which then lacks the user's last sign-in.
+        (namesSignIn(endpoint) && isMember(use)) ||
         uses.slice(0, index).some((earlier) => isSameClient(use, earlier) && hasWorked(earlier))
       if (!hasPast && !hasWorked(use) && !mayFailAsNewcomer(endpoint, record, use, rule)) return []
       return [{ ...use, shown: states.find(rule.onCanary), isSimilar: states.some(rule.onBaseline), hasPast }]
@@ -57,6 +60,16 @@ export function observedAt(
     return { endpoint, record, rule, before, observations }
   })
 }
+
+/** Whether a browser has been signed in: it has written something, or read a page that refuses anonymous visitors. */
+export const wasSignedIn = ({ endpoints }: UsageRecord, use: Use): boolean =>
+  use.isBrowser &&
+  Object.entries(endpoints).some(([endpoint, known]) => {
+    const { outcomes = {} } = known.clients[use.client] ?? known.clients[use.origin] ?? {}
+    const isPrivate = isWrite(endpoint) ? !namesSignIn(endpoint) : anonymousAccess(known).refused > 0
+    const turnedAway = isWrite(endpoint) ? is(sentToSignIn) : redirects
+    return isPrivate && count(outcomes, successes) > count(outcomes, turnedAway)
+  })
 
 /** A browser may have received its cookie in between. */
 const isSameClient = (one: Use, other: Use): boolean =>

@@ -8,7 +8,7 @@ import type { RegionUsage } from "../../model/usage.ts"
 import { serverErrors, successes } from "../../responses/outcomes.ts"
 import { count } from "../../responses/rules.ts"
 import { isWrite, type ReportedUse, type Use, unnamedEndpoint } from "../../responses/use.ts"
-import { isRefused, isUsual, noBehaviour, traitKey, withUse } from "./behaviour.ts"
+import { anonymousAccess, isRefused, isUsual, noBehaviour, withUse } from "./behaviour.ts"
 import { unusualTraits } from "./checks.ts"
 import {
   type Behaviour,
@@ -61,8 +61,8 @@ export function withReportedUse(before: UsageRecord, region: RegionUsage, use: R
 export const isComparedWith = (known: EndpointRecord, rollout: RolloutNumber): boolean =>
   known.pool < rollout && isUsual(known)
 
-const isPublic = (endpoint: string, { traits }: Behaviour): boolean => {
-  const { served = 0, refused = 0 } = traits[traitKey({ kind: "access", name: "" })]?.states ?? {}
+const isPublic = (endpoint: string, known: Behaviour): boolean => {
+  const { served, refused } = anonymousAccess(known)
   return !isWrite(endpoint) && served >= thresholds.usage.verified && refused === 0
 }
 

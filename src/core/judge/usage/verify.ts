@@ -11,15 +11,15 @@ import {
   type Verification,
 } from "../../model/usage.ts"
 import { acceptEntry, isAccepted, isRemoved } from "../../responses/accepted.ts"
-import { responses } from "../../responses/outcomes.ts"
+import { responses, successes } from "../../responses/outcomes.ts"
 import { count } from "../../responses/rules.ts"
-import { isWrite } from "../../responses/use.ts"
+import { isWrite, sentToSignIn } from "../../responses/use.ts"
 import { isUsual, merged } from "./behaviour.ts"
 import { evidenceOn } from "./experiment.ts"
 import { findingsIn, observedIn, type UsageFinding } from "./findings.ts"
 import { type NewErrors, newErrorsIn } from "./new-errors.ts"
 import { isComparedWith, withSettings } from "./update-record.ts"
-import type { EndpointEvidence, UsageRecord } from "./usage-record.ts"
+import type { Behaviour, EndpointEvidence, UsageRecord } from "./usage-record.ts"
 
 /** `message` names only the first few of the `unverified` endpoints. */
 export type Progress = { readonly message: string; readonly unverified: readonly string[] }
@@ -63,7 +63,7 @@ function verifyOne(before: UsageRecord, verification: Verification, now: Instant
   const standings = new Map(
     Object.entries(before.trials[rollout] ?? {}).map(([endpoint, evidence]) => [
       endpoint,
-      standingOf(endpoint, evidence, findings, verification),
+      standingOf(endpoint, before.endpoints[endpoint], evidence, findings, verification),
     ]),
   )
   const record = isRollingOut ? before : withSettled(before, standings, verification)
@@ -88,6 +88,7 @@ function verifyOne(before: UsageRecord, verification: Verification, now: Instant
 
 function standingOf(
   endpoint: string,
+  known: Behaviour | undefined,
   { behaviour }: EndpointEvidence,
   findings: readonly UsageFinding[],
   { accept, suspicion }: Verification,
@@ -98,8 +99,13 @@ function standingOf(
   )
   const open = own.filter(({ change }) => !isAccepted(accept, change))
   if (open.length > 0) return open.some(({ strength }) => strength === "suspected") ? "suspected" : "doubtful"
-  return own.length > 0 ? "changed" : isUsual(behaviour) ? "verified" : "open"
+  if (own.length > 0) return "changed"
+  // A form that is shown again has status 200, but verifies nothing unless that is the endpoint's usual response.
+  const isOnlyTurnedAway = known && passedIn(known) >= usage.verified && passedIn(behaviour) < usage.verified
+  return isUsual(behaviour) && !isOnlyTurnedAway ? "verified" : "open"
 }
+
+const passedIn = ({ counts }: Behaviour): number => count(counts, successes) - (counts[sentToSignIn] ?? 0)
 
 /** An endpoint is settled once it has had enough requests, or is verified when its release's time is over. */
 function withSettled(

@@ -69,6 +69,7 @@ export class DataJobs {
   /** Undefined for builds and tests. */
   begin(job: JobSpec): Work | undefined {
     if (job.kind === "build" || job.kind === "test" || job.kind === "verify-backup") return undefined
+    if (job.kind === "bridge") return { forMs: 500, end: () => ({ kind: "passed" }) }
     if (job.kind === "task") return this.#task(job)
     const fate = this.#nextFate(job)
     const usual = this.#world.chance.between(`job:${job.id}`, 2_000, 15_000)

@@ -119,7 +119,7 @@ export type Trait =
   /** It serves no HTTP. */
   | "worker"
 
-export type FatedKind = DataJobSpec["kind"] | "explore"
+export type FatedKind = Exclude<DataJobSpec["kind"], "bridge"> | "explore"
 
 export type Fate =
   | "normal"

@@ -2,7 +2,7 @@ import type { JobId } from "../core/model/ids.ts"
 import type { QueuePosition } from "../ports/agent.ts"
 
 /** Most urgent first. */
-const priorities = ["hotfix", "test", "build"] as const
+const priorities = ["immediate", "hotfix", "test", "build"] as const
 export type Priority = (typeof priorities)[number]
 
 type Waiting = { readonly id: JobId; priority: Priority; readonly run: () => Promise<void> }
@@ -11,7 +11,7 @@ const defaultJobSlots = 2
 
 /**
  * Runs jobs by priority, and then in the order of arrival. Hotfixes and tests have one more slot, so that they
- * never wait for long builds alone.
+ * never wait for long builds alone. An immediate job needs no slot.
  */
 export class JobQueue {
   readonly #slots: number
@@ -71,6 +71,6 @@ export class JobQueue {
   }
 
   #hasSlotFor({ priority }: Waiting): boolean {
-    return this.#running.size < this.#slots + (priority === "build" ? 0 : 1)
+    return priority === "immediate" || this.#running.size < this.#slots + (priority === "build" ? 0 : 1)
   }
 }

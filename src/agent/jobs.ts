@@ -553,14 +553,19 @@ export class Jobs {
   }
 }
 
-const priorityOf = (spec: ConfinedJob): Priority =>
-  (spec.kind === "build" && spec.hotfix) || spec.kind === "restore-check" || spec.kind === "restore-snapshot"
-    ? "hotfix"
-    : spec.kind === "test" || isDataJob(spec)
-      ? "test"
-      : "build"
+function priorityOf(spec: ConfinedJob): Priority {
+  // A region may be paused until it has ended.
+  if (spec.kind === "bridge") return "immediate"
+  if (
+    (spec.kind === "build" && spec.hotfix) ||
+    spec.kind === "restore-check" ||
+    spec.kind === "restore-snapshot"
+  )
+    return "hotfix"
+  return spec.kind === "test" || isDataJob(spec) ? "test" : "build"
+}
 
-/** Undefined for snapshots and their restores, which stream their data and must never be held up. */
+/** Undefined for bridges, snapshots and restores, which hold no data in memory and must never be held up. */
 function memoryUseOf(spec: ConfinedJob): MemoryUse | undefined {
   if (isDataJob(spec)) return spec.kind === "migration-trial" ? "trial" : undefined
   return spec.kind === "explore" ? "exploration" : "browser" in spec ? "browser-check" : spec.kind

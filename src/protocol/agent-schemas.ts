@@ -1,6 +1,7 @@
 // Unknown fields of instances and groups are rejected, because ignoring them is unsafe.
 
 import { Type } from "typebox"
+import { bridgeValuePattern } from "../core/model/bridge.ts"
 import { dataFolder } from "../core/model/data-folder.ts"
 import type { Digest } from "../core/model/ids.ts"
 import { maxima } from "../core/model/maxima.ts"
@@ -261,6 +262,24 @@ const Job = Type.Union([
     maxLock: duration,
     reference: Type.Optional(Type.Object({ digest, run: Run }, only)),
     replay: Type.Optional(Type.Object(exploration, only)),
+    bridge: Type.Optional(Type.Enum(["new", "all"])),
+  }),
+  Type.Object({
+    ...dataJob,
+    kind: Type.Literal("bridge"),
+    step: Type.Enum(["before", "after"]),
+    bridges: Type.Array(
+      Type.Object(
+        {
+          database: text,
+          schema: Type.Optional(text),
+          table: text,
+          column: text,
+          value: Type.String({ pattern: bridgeValuePattern }),
+        },
+        only,
+      ),
+    ),
   }),
   Type.Object({
     ...dataJob,

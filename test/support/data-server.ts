@@ -5,6 +5,7 @@ import { artifactFolder } from "../../src/agent/artifacts.ts"
 import { type DataJob, DataJobs, type RunningRegion } from "../../src/agent/data-jobs.ts"
 import { Explorations } from "../../src/agent/explorations.ts"
 import { healthyWhileRunning } from "../../src/core/instances/instance-spec.ts"
+import type { Bridge } from "../../src/core/model/bridge.ts"
 import type { Digest } from "../../src/core/model/ids.ts"
 import type { MigrationSummary, SnapshotResult } from "../../src/core/model/migration-trial.ts"
 import type { ProtectionFindings } from "../../src/core/model/protection.ts"
@@ -96,6 +97,10 @@ export class DataServer {
   async trial(sql: string, more: Partial<JobOfKind<"migration-trial">> = {}): Promise<MigrationSummary> {
     const instance = await this.instance(sql)
     return this.#run({ kind: "migration-trial", ...common, instance, maxSize, maxLock: 5_000, ...more })
+  }
+
+  async bridge(step: "before" | "after", bridges: readonly Bridge[]): Promise<void> {
+    await this.#run({ kind: "bridge", ...common, instance: await this.instance(""), step, bridges })
   }
 
   async snapshot(more: Partial<JobOfKind<"snapshot">> = {}): Promise<SnapshotResult> {

@@ -3,6 +3,7 @@ import type { MigrationFinding, MigrationRule } from "../model/migration-trial.t
 import { ignoresColumnOrder, isBookkeeping, isToolTable } from "./bookkeeping.ts"
 import { effectsOnObjects } from "./effects-on-objects.ts"
 import {
+  type BreakingChange,
   byName,
   type Column,
   type ColumnChange,
@@ -60,6 +61,11 @@ export function effectsOn(database: DatabaseChange): readonly Observed[] {
 const outOf = (count: number, { rows }: TableChange): string =>
   `${formatCount(count)} of ${countOfNoun(rows, "row")}`
 
+const breaks = (breaking: BreakingChange, subject: string, because: string): Observed => ({
+  ...migrationFinding("breaks", subject, because),
+  breaking,
+})
+
 const mayBeUsed = "which the previous release may use"
 
 const asRebuild = ({ name }: Table, effect: Observed): Observed =>
@@ -91,7 +97,7 @@ function effectsOnTable(
     const rows = isOmitted ? "all its rows" : counts?.rows && `its ${countOfNoun(counts.rows, "row")}`
     return [
       ...(rows ? [migrationFinding("data", name, `would drop ${name} with ${rows}`)] : []),
-      migrationFinding("breaks", name, `drops ${name}, ${mayBeUsed}`),
+      breaks("drop", name, `drops ${name}, ${mayBeUsed}`),
     ]
   }
   const renamed =
@@ -102,7 +108,7 @@ function effectsOnTable(
   return [
     ...(successor.name === name
       ? []
-      : [migrationFinding("breaks", name, `renames ${name}, ${mayBeUsed}, to ${successor.name}`)]),
+      : [breaks("rename", name, `renames ${name}, ${mayBeUsed}, to ${successor.name}`)]),
     ...(counts && !isBookkeeping(counts) ? effectsOnRows(counts, successor) : []),
     ...table.columns.flatMap((column) => {
       const subject = `${name}.${column.name}`
@@ -152,13 +158,13 @@ function effectsOfDrop(
   values: ColumnChange | undefined,
 ): readonly Observed[] {
   if (values?.movedTo !== undefined)
-    return [migrationFinding("breaks", subject, `renames ${subject}, ${mayBeUsed}, to ${values.movedTo}`)]
+    return [breaks("rename", subject, `renames ${subject}, ${mayBeUsed}, to ${values.movedTo}`)]
   const lost = isOmitted
     ? "whose values were not copied"
     : counts && values?.filled && `which has a value in ${outOf(values.filled, counts)}`
   return [
     ...(lost ? [migrationFinding("data", subject, `would drop ${subject}, ${lost}`)] : []),
-    migrationFinding("breaks", subject, `drops ${subject}, ${mayBeUsed}`),
+    breaks("drop", subject, `drops ${subject}, ${mayBeUsed}`),
   ]
 }
 
@@ -199,7 +205,7 @@ function effectOfRequiring(subject: string, now: Column, values: ColumnChange | 
   if (!values?.wasOmitted) return { doubt: `makes ${subject} required` }
   // A release that knows the column sends its NULL explicitly, and the default does not apply to that.
   const because = `makes ${subject} required, although the newest row has no value in it`
-  return now.default ? { doubt: because } : migrationFinding("breaks", subject, because)
+  return now.default ? { doubt: because } : breaks("tightened", subject, because)
 }
 
 function effectOfAddition(
@@ -212,7 +218,7 @@ function effectOfAddition(
     const because = `adds the required column ${subject} without a default in the database`
     return hasInsertTrigger
       ? { doubt: because }
-      : migrationFinding("breaks", subject, `${because}, so the previous release cannot insert rows`)
+      : breaks("required", subject, `${because}, so the previous release cannot insert rows`)
   }
   if (column.default?.kind === "computed") return { doubt: `adds ${subject} with a computed value` }
   if (!counts) return { doubt: `adds ${subject}, whose values were not compared` }

@@ -14,6 +14,11 @@ const rowErrors: readonly (readonly [RegExp, string])[] = [
     /invalid input (syntax|value) for|value too long for type|out of range for type|field overflow/,
     "values of another type",
   ],
+  // A bridge leaves a default that the application's migrations do not know.
+  [
+    /default for column .* cannot be cast/,
+    "a default that must be dropped before its column changes its type",
+  ],
 ]
 
 const exceptionName = /\b[A-Z][a-z]+(?:[A-Z][a-z]+)*(?:Error|Exception)\b/g

@@ -2,7 +2,12 @@ import type { MigrationFinding } from "../model/migration-trial.ts"
 import type { Duration } from "../model/time.ts"
 
 /** `clock`: the time of the insert. `computed`: anything else, such as a sequence or a generated value. */
-export type ColumnDefault = { readonly kind: "constant" | "clock" | "computed"; readonly sql: string }
+export type ColumnDefault = {
+  readonly kind: "constant" | "clock" | "computed"
+  readonly sql: string
+  /** Immunity has set it. Known only for SQLite, where every rebuild of the table removes it. */
+  readonly isBridge?: true | undefined
+}
 
 export type Column = {
   readonly name: string
@@ -18,6 +23,8 @@ export type Column = {
 
 export type Table = {
   readonly name: string
+  /** Its schema in PostgreSQL. */
+  readonly schema?: string | undefined
   /** It has no rows of its own that can be compared. */
   readonly isView: boolean
   /** A module keeps its rows, as for a search index. */
@@ -100,8 +107,14 @@ export type DatabaseChange = {
   readonly usesOmitted: boolean
 }
 
+/** The changes that break the previous release, each of which has its own way to be made safely. */
+export type BreakingChange = "required" | "distinct" | "tightened" | "drop" | "rename"
+
 /** `doubt`: a change after which the previous release may or may not work. `change`: one that is known to be safe. */
-export type Observed = MigrationFinding | { readonly doubt: string } | { readonly change: string }
+export type Observed =
+  | (MigrationFinding & { readonly breaking?: BreakingChange })
+  | { readonly doubt: string }
+  | { readonly change: string }
 
 /** The longest time for which writes to a table, or to a whole SQLite file, had to wait. */
 export type LockTimes = Readonly<Record<string, Duration>>

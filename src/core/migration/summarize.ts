@@ -1,3 +1,4 @@
+import { type Bridge, statementOf } from "../model/bridge.ts"
 import { formatDuration } from "../model/durations.ts"
 import type { ExplorationSummary } from "../model/exploration.ts"
 import { countOfNoun, listOf } from "../model/format-numbers.ts"
@@ -8,8 +9,10 @@ import type {
   MigrationTrialResult,
 } from "../model/migration-trial.ts"
 import type { Duration } from "../model/time.ts"
+import { requiredColumns } from "./bridges.ts"
+import { editFor } from "./edits.ts"
 import { effectsOn, migrationFinding } from "./effects-on-data.ts"
-import { type DatabaseChange, isUnchanged, type LockTimes } from "./observation.ts"
+import { type DatabaseChange, isUnchanged, type LockTimes, type Observed } from "./observation.ts"
 
 /** One run of the release command on copies. `failure` continues "fails on a copy of the data". */
 export type TrialEvidence = {
@@ -22,13 +25,19 @@ export type TrialEvidence = {
   readonly gaps: readonly string[]
   /** The exploration of the previous release on the migrated schema, or why it broke off. */
   readonly replay?: ExplorationSummary | { readonly failure: string } | undefined
+  /** How long the command ran. */
+  readonly duration?: Duration | undefined
+  /** `databases` already has their defaults. */
+  readonly bridges?: readonly Bridge[] | undefined
+  /** Why required columns were not bridged, by the subject of their finding. */
+  readonly notBridged?: ReadonlyMap<string, string> | undefined
 }
 
 const [maxFindingsOfRule, maxChanges] = [10, 20]
 
 export function summarizeTrial(evidence: TrialEvidence, maxLock: Duration): MigrationSummary {
-  const { databases, locks, failure, replay } = evidence
-  const effects = databases.flatMap(effectsOn)
+  const { databases, locks, failure, replay, duration, bridges = [] } = evidence
+  const effects = databases.flatMap((database) => withEdits(database, evidence.notBridged))
   const findings = [
     ...(failure === undefined
       ? []
@@ -59,7 +68,27 @@ export function summarizeTrial(evidence: TrialEvidence, maxLock: Duration): Migr
     changes: [...new Set([...doubts, ...changes])].slice(0, maxChanges),
     gaps,
     untouched: evidence.hasFinished ? untouched : [],
+    ...(duration !== undefined && { duration }),
+    ...(bridges.length > 0 && { bridges }),
   }
+}
+
+/** The effects on a database, where each change that breaks the previous release has the edit that avoids it. */
+function withEdits(database: DatabaseChange, notBridged: TrialEvidence["notBridged"]): readonly Observed[] {
+  const required = new Map(
+    requiredColumns(database).map((one) => [migrationFinding("breaks", one.subject, "").entry, one]),
+  )
+  return effectsOn(database).map((effect) => {
+    if (!("rule" in effect) || effect.breaking === undefined) return effect
+    const { breaking, because, ...finding } = effect
+    const column = required.get(finding.entry)
+    const reason = column && notBridged?.get(column.subject)
+    return {
+      ...finding,
+      because: reason ? `${because} (it was not bridged, because ${reason})` : because,
+      edit: editFor(column?.obstacle ? "distinct" : breaking, database.after),
+    }
+  })
 }
 
 /** The findings past the limit become one, so that they too must be accepted. */
@@ -83,10 +112,11 @@ const compatibilityClauses: Readonly<Record<Compatibility, string>> = {
 /** A trial's result as a clause, such as "tried on a copy: adds orders.total; the previous release is compatible". */
 export function describeTrial(result: MigrationTrialResult): string {
   if (result.kind === "skipped") return `not tried, because ${result.because}`
-  const { findings, changes, compatibility } = result
+  const { findings, changes, compatibility, bridges = [] } = result
   const parts = [
     ...(findings.length > 0 ? [countOfNoun(findings.length, "finding")] : []),
     ...(changes.length > 0 ? [listOf(changes)] : []),
+    ...(bridges.length > 0 ? [`bridged with ${bridges.map(statementOf).join(" and ")}`] : []),
     compatibilityClauses[compatibility],
   ]
   return `tried on a copy: ${parts.join("; ")}`

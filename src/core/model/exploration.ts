@@ -1,3 +1,4 @@
+import type { Bridge } from "./bridge.ts"
 import type { Digest } from "./ids.ts"
 import type { ExplorePolicy, RunPolicy } from "./policy.ts"
 
@@ -8,7 +9,9 @@ export type ExploredRelease = {
   /** The release command and the seed command. */
   readonly prepare: readonly string[]
   /** Another release, whose release command then changes the data. */
-  readonly migratedBy?: Pick<ExploredRelease, "digest" | "run" | "prepare"> | undefined
+  readonly migratedBy?:
+    | (Pick<ExploredRelease, "digest" | "run" | "prepare"> & { readonly bridges?: readonly Bridge[] })
+    | undefined
 }
 
 export type ExplorationSpec = {

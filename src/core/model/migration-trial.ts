@@ -1,13 +1,18 @@
+import type { Bridge } from "./bridge.ts"
 import type { RegionName, ReleaseId, RolloutNumber } from "./ids.ts"
-import type { Instant } from "./time.ts"
+import type { Duration, Instant } from "./time.ts"
 
-/** Without a snapshot, `snapshot`: data would be destroyed, and `unprotected`: the trial was incomplete too. */
+/**
+ * `pause`: requests cannot wait until it is over. Without a snapshot, `snapshot`: data would be destroyed, and
+ * `unprotected`: the trial was incomplete too.
+ */
 export const migrationRules = [
   "failure",
   "data",
   "lock",
   "breaks",
   "replay",
+  "pause",
   "snapshot",
   "unprotected",
 ] as const
@@ -21,6 +26,8 @@ export type MigrationFinding = {
   readonly rule: MigrationRule
   readonly entry: string
   readonly because: string
+  /** A sentence on how to avoid it, where there is a better one than for its rule in general. */
+  readonly edit?: string | undefined
 }
 
 /** Whether the previous release works with the migrated data. */
@@ -37,6 +44,10 @@ export type MigrationSummary = {
   readonly untouched: readonly string[]
   /** The live databases that were copied. Older agents do not report them. */
   readonly databases?: readonly DatabaseScope[] | undefined
+  /** How long the command ran. Older agents do not report it. */
+  readonly duration?: Duration | undefined
+  /** The findings and the compatibility hold only if the real migration gets these too. */
+  readonly bridges?: readonly Bridge[] | undefined
 }
 
 /** `name`: the path of a file among the data folders, or the name of a database. It is unique in its region. */

@@ -1,3 +1,4 @@
+import type { Bridge } from "../model/bridge.ts"
 import type { ConfigValue, RoutePassword } from "../model/configuration.ts"
 import type { ExplorationSpec } from "../model/exploration.ts"
 import type {
@@ -147,7 +148,11 @@ export type DataJobSpec = { readonly instance: InstanceSpec } & (
       readonly reference?: Pick<InstanceSpec, "digest" | "run"> | undefined
       /** The exploration of both releases, to repeat on the previous one after the migration. */
       readonly replay?: ExplorationSpec | undefined
+      /** The required columns to bridge. `all`: also those whose earlier bridge the command removes. */
+      readonly bridge?: "new" | "all" | undefined
     }
+  /** Runs before or after the release command, and is safe to repeat. */
+  | { readonly kind: "bridge"; readonly step: "before" | "after"; readonly bridges: readonly Bridge[] }
   | {
       readonly kind: "snapshot"
       readonly origin: SnapshotOrigin
@@ -177,6 +182,7 @@ export type JobOfKind<Kind extends JobSpec["kind"]> = Extract<JobSpec, { kind: K
 
 export const isDataJob = (job: JobSpec): job is JobOfKind<DataJobSpec["kind"]> =>
   job.kind === "migration-trial" ||
+  job.kind === "bridge" ||
   job.kind === "snapshot" ||
   job.kind === "restore-check" ||
   job.kind === "restore-snapshot"

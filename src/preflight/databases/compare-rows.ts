@@ -8,7 +8,7 @@ import {
   type Table,
   type TableChange,
 } from "../../core/migration/observation.ts"
-import { quoted } from "./database.ts"
+import { quoted } from "../../core/model/sql-names.ts"
 
 /** The SQL for a table in one of its two states. `alias` is its name in the query. */
 export type Relation = {

@@ -1,4 +1,6 @@
+import type { RequiredColumn } from "../../core/migration/bridges.ts"
 import type { DatabaseChange } from "../../core/migration/observation.ts"
+import type { Bridge } from "../../core/model/bridge.ts"
 import type { DatabaseScope } from "../../core/model/migration-trial.ts"
 
 /**
@@ -23,6 +25,7 @@ export type Database = DatabaseScope & {
   readonly copies: ReadonlyMap<string, string>
   /** Copies it into the throwaway environment of this folder. */
   readonly copy: (dir: string, extent: Extent, signal: AbortSignal) => Promise<DatabaseCopy>
+  readonly bridge: (step: BridgeStep, bridges: readonly Bridge[], signal: AbortSignal) => Promise<void>
   /** It may write further files whose names begin with that of `file`. */
   readonly save: (file: string, signal: AbortSignal) => Promise<Saved>
   /** These two reject if a snapshot, or its restore in place, cannot work. They read no rows and take no locks. */
@@ -35,6 +38,15 @@ export type Database = DatabaseScope & {
   /** Makes other clients' writes wait, so that the replacement's `save` misses none of them. */
   readonly beginReplacement: (file: string, context: RestoreContext) => Promise<Replacement>
 }
+
+/**
+ * `before` the migration, it makes the database fill the columns as soon as they exist, where that is possible.
+ * `after` it, even if it has failed, it sets the defaults of the columns that need one.
+ */
+export type BridgeStep = "before" | "after"
+
+/** What the rows of a copy have in a new column. `value` is SQL. */
+export type SharedValue = { readonly value: string } | "differs" | "too-few-rows"
 
 /** `content`: a hash that two saved databases share only if they hold the same data. */
 export type Saved = { readonly scope: DatabaseScope; readonly content: string }
@@ -69,6 +81,10 @@ export type Activity = {
 export type DatabaseCopy = AsyncDisposable & {
   /** The present use of the copy. Observing it does not delay the command. */
   readonly activity: () => Promise<Activity>
+  readonly bridge: (step: BridgeStep, bridges: readonly Bridge[]) => Promise<void>
+  readonly sharedValue: (column: RequiredColumn) => Promise<SharedValue>
+  /** Adds two made-up rows to the column's table, before the command has added the column. */
+  readonly addRows: (column: RequiredColumn) => Promise<void>
   /** Compares it with its first state, once the command has ended. */
   readonly compare: () => Promise<DatabaseChange>
 }
@@ -86,5 +102,3 @@ export function withReferrers(
 
 export const isExternal = ({ engine, service }: Database): boolean =>
   engine === "postgresql" && service === undefined
-
-export const quoted = (identifier: string): string => `"${identifier.replaceAll('"', '""')}"`

@@ -1,8 +1,9 @@
 import { join } from "node:path"
 import { listOf } from "../../core/model/format-numbers.ts"
+import { quoted } from "../../core/model/sql-names.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Address } from "./addresses.ts"
-import { quoted, type RestoreContext } from "./database.ts"
+import type { RestoreContext } from "./database.ts"
 import {
   type Archive,
   archiveFilesOf,

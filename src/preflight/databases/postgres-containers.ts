@@ -1,6 +1,6 @@
 // A restore keeps schemas and extensions, because they may hold the objects of others, and adjusts them instead.
 
-import { quoted } from "./database.ts"
+import { quoted } from "../../core/model/sql-names.ts"
 import { literal, type Queries } from "./postgres-client.ts"
 import { isRoleOf, isSchemaOf, type Scope } from "./postgres-scope.ts"
 

@@ -1,6 +1,7 @@
 import { setTimeout } from "node:timers/promises"
 import { sharedInside } from "../throwaway/gateway.ts"
 import type { Activity, DatabaseCopy, Extent } from "./database.ts"
+import { addRowsIn, bridgeIn, sharedValueIn } from "./postgres-bridges.ts"
 import { largeTables, storageIn } from "./postgres-catalog.ts"
 import { connect, type Session } from "./postgres-client.ts"
 import { recordFirstState } from "./postgres-compare.ts"
@@ -55,6 +56,9 @@ export async function copyOf(
   const unused = await usage()
   const opened = opening.move()
   return {
+    bridge: (step, bridges) => withSession((session) => bridgeIn(session, step, bridges, signal)),
+    sharedValue: (column) => withSession((session) => sharedValueIn(session, column)),
+    addRows: (column) => withSession((session) => addRowsIn(session, column)),
     activity: () => activityOf(observer, address.database, first.names),
     async compare() {
       const usesOmitted = (await usage()) !== unused

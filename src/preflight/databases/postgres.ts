@@ -4,6 +4,7 @@ import type { DatabaseScope } from "../../core/model/migration-trial.ts"
 import { type Database, type RestoreContext, smallBytes } from "./database.ts"
 import { archiveFilesOf } from "./postgres-archive.ts"
 import { restoreBeside } from "./postgres-beside.ts"
+import { bridgeIn } from "./postgres-bridges.ts"
 import { storageIn } from "./postgres-catalog.ts"
 import { connect } from "./postgres-client.ts"
 import { copyOf } from "./postgres-copy.ts"
@@ -58,6 +59,10 @@ export async function postgresDatabase(
     async copy(dir, extent, limit) {
       const copy = await copyOf(source, dir, extent, limit)
       return { ...copy, compare: async () => ({ ...(await copy.compare()), name }) }
+    },
+    async bridge(step, bridges, limit) {
+      await using changing = await connect(address, limit)
+      await bridgeIn(changing, step, bridges, limit)
     },
     save: async (file, limit) => ({
       scope: scopeWith(scope),

@@ -2,14 +2,15 @@ import type { DataJob, DataJobContext } from "../../agent/data-jobs.ts"
 import type { JobOutcome } from "../../core/state/input.ts"
 import type { ServerAccess } from "../throwaway/lend-artifact.ts"
 import { checkRestore, restoreSnapshot } from "./restore.ts"
+import { setBridges } from "./set-bridges.ts"
 import { takeSnapshot } from "./snapshots.ts"
 import { tryMigration } from "./try-migration.ts"
 
 /** Rejects with the reason if the job has done nothing. */
 export async function runDataJob(job: DataJob, context: DataJobContext & ServerAccess): Promise<JobOutcome> {
   if (job.kind === "migration-trial") return { kind: "tried", ...(await tryMigration(job, context)) }
-  if (job.kind === "restore-check") {
-    await checkRestore(job, context)
+  if (job.kind === "bridge" || job.kind === "restore-check") {
+    await (job.kind === "bridge" ? setBridges(job, context) : checkRestore(job, context))
     return { kind: "passed" }
   }
   const result = await (job.kind === "snapshot" ? takeSnapshot(job, context) : restoreSnapshot(job, context))

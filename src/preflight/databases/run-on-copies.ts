@@ -23,9 +23,18 @@ export type RunOptions = ServerAccess & {
   readonly extentOf: (database: Database) => Extent
   readonly timeout: Duration
   readonly signal: AbortSignal
+} & Hooks
+
+/** Work on the copy of each database: before the command, and after the command has succeeded. */
+export type Hooks = {
+  readonly before?: (copy: DatabaseCopy, database: string) => Promise<void>
+  readonly after?: (copy: DatabaseCopy, database: string) => Promise<void>
+  readonly compared?: (copy: DatabaseCopy, change: DatabaseChange) => Promise<void>
 }
 
 export type Run = {
+  /** Of the command alone. */
+  readonly duration: Duration
   readonly databases: readonly DatabaseChange[]
   readonly locks: LockTimes
   /** How the command ended, unless it succeeded. */
@@ -50,9 +59,10 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
   const throwaway = cleanup.use(await openEnvironment(instance, stores, hasRedis ? ["redis"] : [], options))
   const home = join(dir, dataHomeOf(app, instance))
   await copySmallFiles(stores.files, home)
-  const copies: DatabaseCopy[] = []
+  const copies = new Map<string, DatabaseCopy>()
   for (const database of stores.databases)
-    copies.push(cleanup.use(await database.copy(dir, extentOf(database), signal)))
+    copies.set(database.name, cleanup.use(await database.copy(dir, extentOf(database), signal)))
+  for (const [name, copy] of copies) await options.before?.(copy, name)
   const files = await listDataFiles(home)
   // A container is refused a data folder that it cannot write to. The folders above keep other users out.
   if (throwaway.isImage) for (const { kind, path } of files) if (kind === "folder") await chmod(path, 0o777)
@@ -71,11 +81,18 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
     run: { ...spec.run, env: { ...env, IMMUNITY_CACHE_NAMESPACE: spec.release } },
   } as const
   const runner = new Runner(throwaway.compute, options)
-  const { failure, locks } = await runAndSampleLocks(runner, task, copies, options)
+  const startedAt = performance.now()
+  const { failure, locks } = await runAndSampleLocks(runner, task, [...copies.values()], options)
+  const duration = Math.round(performance.now() - startedAt)
   await runner.stop(task.id, 0)
 
   const databases: DatabaseChange[] = []
-  for (const copy of copies) databases.push(await copy.compare())
+  for (const [name, copy] of copies) {
+    if (failure === undefined) await options.after?.(copy, name)
+    const change = await copy.compare()
+    if (failure === undefined) await options.compared?.(copy, change)
+    databases.push(change)
+  }
   const used = new Set(throwaway.connections().map(({ service }) => service))
   if (stores.databases.some(isExternal)) used.delete("postgresql")
   const empty = throwaway
@@ -89,6 +106,7 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
       : []),
   ]
   return {
+    duration,
     databases,
     locks,
     failure,

@@ -1,8 +1,8 @@
 import { existsSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import type { Column, DatabaseChange, Table } from "../../core/migration/observation.ts"
+import { quoted } from "../../core/model/sql-names.ts"
 import { compareRows, type Relation } from "./compare-rows.ts"
-import { quoted } from "./database.ts"
 import { attach, uriOf } from "./sqlite-copy.ts"
 import { schemaOf } from "./sqlite-schema.ts"
 

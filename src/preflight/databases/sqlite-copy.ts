@@ -14,8 +14,9 @@ import {
 import { basename } from "node:path"
 import { backup, DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
+import { quoted } from "../../core/model/sql-names.ts"
 import { openExactly } from "./data-files.ts"
-import { type Extent, quoted, smallTableBytes, withReferrers } from "./database.ts"
+import { type Extent, smallTableBytes, withReferrers } from "./database.ts"
 import { pauseAfter } from "./disk.ts"
 
 const stepBytes = 4 * 1024 ** 2

@@ -1,11 +1,15 @@
 // Runs one operation on SQLite files. Its arguments and its result are JSON.
 
 import { errorText } from "../../lib/error-text.ts"
+import { addRows, setDefaults, sharedValue } from "./sqlite-bridges.ts"
 import { compare } from "./sqlite-compare.ts"
 import { checkIntact, checkReadable, copy, duplicate } from "./sqlite-copy.ts"
 import { prepare, recover, replace } from "./sqlite-restore.ts"
 
-const operations = { checkIntact, checkReadable, copy, duplicate, recover, prepare, replace, compare }
+const operations = {
+  ...{ checkIntact, checkReadable, copy, duplicate, recover, prepare, replace, compare },
+  ...{ addRows, setDefaults, sharedValue },
+}
 export type SqliteOperations = typeof operations
 
 const [name = "", args = "[]"] = process.argv.slice(2)

@@ -2,9 +2,9 @@ import { accessSync, closeSync, constants, fstatSync, readSync } from "node:fs"
 import { basename } from "node:path"
 import { backup, DatabaseSync } from "node:sqlite"
 import { setTimeout } from "node:timers/promises"
+import { quoted } from "../../core/model/sql-names.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { openExactly } from "./data-files.ts"
-import { quoted } from "./database.ts"
 import { attach, checkReadable, connectTo, duplicate, scalarOf, uriOf } from "./sqlite-copy.ts"
 
 const lockTimeoutMs = 10_000

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto"
 import type { DatabaseSync } from "node:sqlite"
 import type { Column, Schema, SchemaObject, Table } from "../../core/migration/observation.ts"
-import { quoted } from "./database.ts"
+import { quoted } from "../../core/model/sql-names.ts"
 import { isGroup, normalized, type Term, termsOf } from "./sqlite-syntax.ts"
 import { columnsOf, describeTable, type Entry } from "./sqlite-table.ts"
 

@@ -51,3 +51,15 @@ export function itemsOf(list: readonly Term[]): readonly (readonly Term[])[] {
 /** The term after each occurrence of a keyword. */
 export const termsAfter = (terms: readonly Term[], keyword: string): readonly Term[] =>
   terms.filter((_, at) => terms[at - 1] === keyword)
+
+/** The offset after the last token of a column's definition, in a statement that creates a table. */
+export function endOfItem(sql: string, position: number): number {
+  let [depth, item, end] = [0, 0, 0]
+  for (const { 0: token, index, groups: { comment } = {} } of sql.matchAll(tokens)) {
+    if (comment) continue
+    if (depth === 1 && (token === "," || token === ")") && item++ === position) break
+    depth += token === "(" ? 1 : token === ")" ? -1 : 0
+    end = index + token.length
+  }
+  return end
+}

@@ -1,5 +1,6 @@
 import type { DatabaseSync } from "node:sqlite"
 import type { Column, ColumnDefault, SchemaObject } from "../../core/migration/observation.ts"
+import { bridgeConstraint } from "../../core/model/bridge.ts"
 import {
   isGroup,
   itemsOf,
@@ -66,7 +67,8 @@ export const columnsOf = (
         name: String(name),
         type: String(type).toLowerCase(),
         isRequired: notnull === 1 || isRowId,
-        default: isRowId || hidden !== 0 ? { kind: "computed", sql: generated } : defaultOf(String(given)),
+        default:
+          isRowId || hidden !== 0 ? { kind: "computed", sql: generated } : defaultOf(String(given), item),
         isKey: pk !== 0,
         traits: JSON.stringify([
           hidden,
@@ -78,10 +80,13 @@ export const columnsOf = (
 const constant = /^(?:[-+] )?[\d.]+$|^x?'(?:[^']|'')*'$|^(?:true|false)$/i
 const clock = /^(?:current_timestamp|datetime \('now'\)|strftime \('%Y-%m-%d %H:%M:%f' , 'now'\))$/i
 
-function defaultOf(given: string): ColumnDefault | undefined {
+function defaultOf(given: string, item: readonly Term[]): ColumnDefault | undefined {
   const sql = termsOf(given).map(sqlOf).join(" ")
   if (sql === "null") return undefined
-  return { kind: constant.test(sql) ? "constant" : clock.test(sql) ? "clock" : "computed", sql }
+  const kind = constant.test(sql) ? "constant" : clock.test(sql) ? "clock" : "computed"
+  return termsAfter(item, "constraint").includes(bridgeConstraint)
+    ? { kind, sql: given, isBridge: true }
+    : { kind, sql }
 }
 
 /** The indexes that SQLite has created for the table's own constraints. */

@@ -10,10 +10,18 @@ import {
 } from "node:fs"
 import { mkdir, mkdtemp, readFile, rename, rm } from "node:fs/promises"
 import { basename, dirname, extname, join } from "node:path"
+import type { Bridge } from "../../core/model/bridge.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { isWithin } from "../../lib/file-trees.ts"
 import { dataFoldersIn, openExactly, realPathIn, restoredName } from "./data-files.ts"
-import { type Activity, type Database, type RestoreContext, type Saved, UnknownOutcome } from "./database.ts"
+import {
+  type Activity,
+  type BridgeStep,
+  type Database,
+  type RestoreContext,
+  type Saved,
+  UnknownOutcome,
+} from "./database.ts"
 import { requireRoom } from "./disk.ts"
 import { describeFiles, verifiedDescription } from "./saved-files.ts"
 import type { SqliteOperations } from "./sqlite-main.ts"
@@ -80,7 +88,11 @@ export function sqliteDatabase(
       for (const file of [pristine, copy]) await mkdir(dirname(file), { recursive: true })
       const omitted = await runSqlite("copy", signal, path, pristine, extent)
       await runSqlite("duplicate", signal, pristine, copy)
+      const copiedAtSeconds = Math.floor(Date.now() / 1_000)
       return {
+        bridge: (step, bridges) => bridgeIn(copy, step, bridges, signal),
+        sharedValue: (column) => runSqlite("sharedValue", signal, copy, column, copiedAtSeconds),
+        addRows: (column) => runSqlite("addRows", signal, copy, column),
         activity: () => activityOf(name, copy),
         compare: async () => ({
           name,
@@ -91,6 +103,7 @@ export function sqliteDatabase(
         [Symbol.asyncDispose]: async () => undefined,
       }
     },
+    bridge: (step, bridges, signal) => bridgeIn(path, step, bridges, signal),
     save,
     checkSnapshot: async (signal) => void (await runSqlite("checkReadable", signal, path)),
     checkRestore,
@@ -123,6 +136,16 @@ export function sqliteDatabase(
       }
     },
   }
+}
+
+/** Nothing can be prepared before the migration, so the region's writers are stopped meanwhile. */
+export async function bridgeIn(
+  file: string,
+  step: BridgeStep,
+  bridges: readonly Bridge[],
+  signal: AbortSignal,
+): Promise<void> {
+  if (step === "after") await runSqlite("setDefaults", signal, file, bridges)
 }
 
 /** Creates a file in the folder of `neighbour`, for that folder's owner, completely or not at all. */

@@ -1,4 +1,6 @@
 import type { DataJobContext } from "../../agent/data-jobs.ts"
+import { JobMask, secretsOf } from "../../agent/job-mask.ts"
+import { withoutObsoleteBridges } from "../../core/migration/bridges.ts"
 import { causeOfFailure } from "../../core/migration/failure.ts"
 import {
   type DatabaseChange,
@@ -7,6 +9,7 @@ import {
   type Table,
 } from "../../core/migration/observation.ts"
 import { summarizeTrial, type TrialEvidence } from "../../core/migration/summarize.ts"
+import type { Bridge } from "../../core/model/bridge.ts"
 import { describeScope } from "../../core/model/database-scope.ts"
 import type { ExplorationSpec } from "../../core/model/exploration.ts"
 import type { MigrationSummary } from "../../core/model/migration-trial.ts"
@@ -19,11 +22,14 @@ import { type Database, type Extent, smallBytes } from "./database.ts"
 import { formatSize, lackOfRoom, requireRoom, withinFreeSpace } from "./disk.ts"
 import { findStores, type Stores, whyNoDatabase } from "./find-databases.ts"
 import { keyOf } from "./postgres-discovery.ts"
-import type { PostgresTable } from "./postgres-schema.ts"
-import { type Run, runOnCopies } from "./run-on-copies.ts"
+import { type Hooks, type Run, runOnCopies } from "./run-on-copies.ts"
+import { BridgeTrial } from "./try-bridges.ts"
 
 type Job = JobOfKind<"migration-trial">
 type Context = DataJobContext & ServerAccess
+type ExtentOf = (database: Database) => Extent
+/** A run that can be repeated on the same rows. */
+type ExtentRun = Run & { readonly extentOf: ExtentOf }
 
 /** The copy, its first state, and a table that is being rewritten. */
 const roomFactor = 3
@@ -55,24 +61,41 @@ async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<
   const { app, copiesIn, report, signal } = context
   requireRoom(copiesIn, roomFactor * smallBytes)
   await using folder = throwawayFolder(copiesIn)
-  const run = (instance: InstanceSpec, extentOf: (database: Database) => Extent): Promise<Run> =>
-    withinFreeSpace(copiesIn, signal, (limit) =>
+  const run = async (instance: InstanceSpec, extentOf: ExtentOf, hooks: Hooks = {}): Promise<ExtentRun> => ({
+    extentOf,
+    ...(await withinFreeSpace(copiesIn, signal, (limit) =>
       runOnCopies(instance, {
-        ...{ ...context, dir: folder.dir, stores, timeout: job.timeout, signal: limit },
+        ...{ ...context, ...hooks, dir: folder.dir, stores, timeout: job.timeout, signal: limit },
         extentOf: (database) => (isLarge(database) ? extentOf(database) : "whole"),
       }),
-    )
+    )),
+  })
   report(
     `Copying ${stores.databases.map((one) => `${describeScope(one)}, ${formatSize(one.bytes)}`).join("; ")}`,
   )
-  const result = await runOnEnoughRows(job, stores, (extentOf) => run(job.instance, extentOf), context)
-  const { databases, locks } = result
+  const bridgeTrial = job.bridge && new BridgeTrial()
+  const result = await runOnEnoughRows(
+    job,
+    stores,
+    (extentOf) => run(job.instance, extentOf, bridgeTrial?.hooks),
+    context,
+  )
+  const { locks, duration, extentOf } = result
+  const databases = job.bridge === "new" ? result.databases.map(withoutObsoleteBridges) : result.databases
   await context.snapshots.noteMigratedSchemas(app, job.instance.region, migratedSchemas(stores, databases))
   const gaps = [...stores.problems, ...result.gaps]
   if (result.failure === undefined) {
     const hasNewSchema = databases.some(({ before, after }) => before.digest !== after.digest)
-    const replay = hasNewSchema && job.replay ? await replayPrevious(job.replay, context) : undefined
-    return summarizeTrial({ databases, locks, gaps, replay, hasFinished: true }, job.maxLock)
+    const mask = new JobMask(app, secretsOf(job)).text
+    const bridged = await bridgeTrial?.conclude(databases, {
+      runAgain: (hooks) => run(job.instance, extentOf, hooks),
+      isSecret: (value) => mask.replace(value) !== value,
+      ...{ report, signal },
+    })
+    const replay =
+      hasNewSchema && job.replay ? await replayPrevious(job.replay, bridged?.bridges, context) : undefined
+    const evidence = { databases, locks, gaps, replay, duration, hasFinished: true }
+    return summarizeTrial({ ...evidence, ...bridged }, job.maxLock)
   }
 
   const { isCausedByRows, clause } = causeOfFailure(
@@ -103,7 +126,7 @@ const migratedSchemas = (
       const change = changes.find((one) => one.name === name)
       if (!location || !change) return []
       const bySchema = ({ tables }: Schema): ReadonlyMap<string, readonly Table[]> =>
-        Map.groupBy(tables, (table) => (table as PostgresTable).schema)
+        Map.groupBy(tables, ({ schema = "" }) => schema)
       const [before, after] = [bySchema(change.before), bySchema(change.after)]
       const changed = [...new Set([...before.keys(), ...after.keys()])].filter(
         (schema) => JSON.stringify(before.get(schema)) !== JSON.stringify(after.get(schema)),
@@ -116,9 +139,9 @@ const migratedSchemas = (
 async function runOnEnoughRows(
   { maxSize }: Job,
   { databases }: Stores,
-  run: (extentOf: (database: Database) => Extent) => Promise<Run>,
+  run: (extentOf: ExtentOf) => Promise<ExtentRun>,
   { copiesIn, report, signal }: Context,
-): Promise<Run> {
+): Promise<ExtentRun> {
   const large = databases.filter(isLarge)
   if (large.length === 0) return run(() => "whole")
   report("Trying the command on the schema and the small tables")
@@ -139,7 +162,7 @@ async function runOnEnoughRows(
     if (limit === undefined) needed += roomFactor * bytes
     else limits.set(database, limit)
   }
-  const withinLimits = async (): Promise<Run> => {
+  const withinLimits = async (): Promise<ExtentRun> => {
     report(limits.size < large.length ? "Trying it on all rows" : "Trying it on the schema only")
     const result = await run((database) => (limits.has(database) ? "schema" : "whole"))
     const gaps = [...limits].map(
@@ -158,10 +181,11 @@ async function runOnEnoughRows(
 /** Repeats the previous release's exploration on generated data that the new release has migrated. */
 function replayPrevious(
   { baseline, candidate, settings }: ExplorationSpec,
+  bridges: readonly Bridge[] | undefined,
   context: Context,
 ): Promise<TrialEvidence["replay"]> {
   context.report("Replaying the previous release on the new schema, with generated data")
-  const migratedBy = { ...candidate, prepare: candidate.prepare.slice(0, 1) }
+  const migratedBy = { ...candidate, prepare: candidate.prepare.slice(0, 1), ...(bridges && { bridges }) }
   return context
     .replay({ baseline, candidate: { ...baseline, migratedBy }, settings })
     .catch((error: unknown) => ({ failure: errorText(error) }))

@@ -1,7 +1,9 @@
+import { join } from "node:path"
 import { logPath } from "../../agent/job-records.ts"
 import { failingLine } from "../../agent/log-file.ts"
 import type { ExploredRelease } from "../../core/model/exploration.ts"
 import type { ServicePolicy } from "../../core/model/services.ts"
+import { setGeneratedBridges } from "../databases/set-bridges.ts"
 import { get } from "../throwaway/runner/get.ts"
 import { type Launch, Runner } from "../throwaway/runner/runner.ts"
 import type { Throwaway } from "../throwaway/throwaway.ts"
@@ -15,11 +17,11 @@ const prepareTimeoutMs = 180_000
  * the application insists on it.
  */
 export async function startRelease(
-  { compute, variablesOf }: Throwaway,
+  throwaway: Throwaway,
   release: ExploredRelease & { readonly name: string },
   { dir, url, signal }: Options,
 ): Promise<{ readonly address: string; readonly url: string }> {
-  const { name, run } = release
+  const [{ name, run }, { compute, variablesOf }] = [release, throwaway]
   // Both releases get the same names, which a page may show.
   const runner = new Runner(compute, { dir, app: "explore", signal })
   const own = { ...run.env, ...variablesOf(run.services) }
@@ -48,6 +50,8 @@ export async function startRelease(
     const because = await runner.task(launchOf(id, owner, script), { timeout: prepareTimeoutMs })
     if (because !== undefined) throw await failure(id, `${commands} ${because}`)
   }
+  const home = join(dir, "data", "explore", "explore")
+  await setGeneratedBridges(throwaway, home, release.migratedBy?.bridges ?? [], signal)
   const { host, hostname, protocol } = new URL(url)
   const headers = { host, "x-forwarded-proto": protocol.slice(0, -1) }
   const readiness = await runner.start(launchOf("web", release, run.start), { headers })

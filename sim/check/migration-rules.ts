@@ -35,7 +35,7 @@ export class MigrationRules {
     for (const { event } of stored) {
       if (event.type === "migration-trial-ended" && event.result.kind === "tried")
         for (const { entry } of event.result.findings)
-          this.#reported.add(`${log.past(app, event.rollout)?.region} ${entry}`)
+          this.#reported.add(`${event.ahead ?? log.past(app, event.rollout)?.region} ${entry}`)
       if (event.type === "exploration-ended" && event.result.kind === "explored")
         this.#explored.set(
           commitOf(event.release),

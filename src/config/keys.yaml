@@ -140,6 +140,18 @@ release.copy.keepFor:
   rollback: unused
   default: 7d
   example: 30d
+release.copy.bridge:
+  about: Keeps the value that a migration gives to a new required column as the column's default in the database, so that the previous release can still insert rows. `init` enables it.
+  rollback: unused
+  default: false
+  see: deploy/migration-trials.md#bridges
+  example: true
+release.copy.cutover:
+  about: Stops the previous release before a migration that breaks it, and holds requests until the new one has started. With `false`, both releases run side by side.
+  rollback: unused
+  default: true
+  see: deploy/migration-trials.md#cutovers
+  example: false
 
 processes:
   about: Up to 20 process types, which run from the same artifact as the web server. A command is short for `start`.

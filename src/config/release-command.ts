@@ -11,6 +11,8 @@ export const CopySchema = Type.Union([
       maxLock: maybe(duration),
       snapshots: maybe(Type.Integer({ minimum: 1, maximum: 20 })),
       keepFor: maybe(duration),
+      bridge: maybe(Type.Boolean()),
+      cutover: maybe(Type.Boolean()),
     },
     strict,
   ),
@@ -49,7 +51,7 @@ export function releaseCommandPolicy(
 }
 
 export function copyPolicy(
-  { maxSize = "2GB", maxLock = "5s", snapshots = 5, keepFor = "7d" }: CopyOptions,
+  { maxSize = "2GB", maxLock = "5s", snapshots = 5, keepFor = "7d", bridge, cutover }: CopyOptions,
   accept: readonly string[],
 ): CopyPolicy {
   return {
@@ -58,5 +60,7 @@ export function copyPolicy(
     snapshots,
     keepFor: durationOf(keepFor),
     accept,
+    ...(bridge && { bridge }),
+    ...(cutover === false && { cutover }),
   }
 }

@@ -5,6 +5,7 @@ import { evolveExploration } from "./evolve/evolve-exploration.ts"
 import { evolveExternal } from "./evolve/evolve-external.ts"
 import { evolveGroups } from "./evolve/evolve-groups.ts"
 import { evolveHooks } from "./evolve/evolve-hooks.ts"
+import { evolveMigrationStep } from "./evolve/evolve-migration-steps.ts"
 import { evolveMigrationTrial, evolveSnapshotRestore } from "./evolve/evolve-migration-trial.ts"
 import { becameReady, crashed, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
 import { evolveQueueHalt } from "./evolve/evolve-queue-halt.ts"
@@ -80,6 +81,11 @@ function happened(app: Application, recorded: Recorded): Application {
     case "snapshot-started":
     case "snapshot-ended":
       return evolveMigrationTrial(app, event, at)
+    case "pause-planned":
+    case "pause-started":
+    case "bridge-started":
+    case "bridge-ended":
+      return evolveMigrationStep(app, event)
     case "snapshot-restore-requested":
     case "snapshot-restore-checked":
     case "writers-stopped":
@@ -526,6 +532,8 @@ function abortStarted(
 function succeeded(app: Application, number: RolloutNumber): Application {
   const rollout = app.rollouts[number]
   if (!rollout) return app
+  const keepsNone =
+    rollout.purpose === "restore" || rollout.strategy === "recreate" || rollout.pause?.purpose === "cutover"
   return inRegion(app, rollout.region, (region) => ({
     ...region,
     stable: number,
@@ -533,10 +541,7 @@ function succeeded(app: Application, number: RolloutNumber): Application {
     policy: regionPolicy(rollout),
     kept: [region.stable, ...region.kept]
       .filter((pool): pool is RolloutNumber => pool !== undefined && pool !== number)
-      .slice(
-        0,
-        rollout.purpose === "restore" || rollout.strategy === "recreate" ? 0 : rollout.policy.run.keep,
-      ),
+      .slice(0, keepsNone ? 0 : rollout.policy.run.keep),
   }))
 }
 

@@ -19,8 +19,10 @@ import { followSchedules } from "./operations/follow-schedules.ts"
 import { branchRewritten, checksReported, commitSeen, sourceRead } from "./operations/follow-source.ts"
 import { awaitWriters, endSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
+import { mayRunSchedule } from "./operations/scheduled-commands.ts"
 import { observeServices } from "./operations/services.ts"
 import { detectStaleJournal } from "./operations/stale-journal.ts"
+import { startPause } from "./rollout/pause.ts"
 import { queuedChecks } from "./rollout/queued-checks.ts"
 import { abandonReleaseCommand, endReleaseCommand } from "./rollout/release-command.ts"
 import { changesAlerts } from "./state/alerts.ts"
@@ -78,6 +80,8 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       if (fact.standings && followServers(draft, fact.standings).length > 0) trimAfterReturn(draft)
       followSchedules(draft, fact.servers)
       awaitWriters(draft, fact.servers)
+      for (const region of draft.state.regions)
+        startPause(draft, region, () => mayRunSchedule(draft.state, region, fact.servers, draft.at))
       return undefined
     case "evaluated":
       if (fact.stage === "watching") handleComparison(draft, fact)
@@ -106,7 +110,7 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
 
 /** Jobs whose end still matters; agents keep reporting old ones as well. */
 export function awaitedJobs(app: Application): ReadonlySet<JobId> {
-  const awaited = new Set<JobId>(app.releaseJob && [app.releaseJob.job])
+  const awaited = new Set<JobId>(app.releaseJob && [app.releaseJob.bridging?.id ?? app.releaseJob.job])
   for (const { state } of app.commits) if (state.name === "building") awaited.add(state.job)
   for (const { phase } of Object.values(app.rollouts)) {
     const active = underway(phase)

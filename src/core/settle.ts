@@ -19,6 +19,7 @@ import { mayContract, reportContractWait } from "./releases/migrations.ts"
 import { progress, startProvisioning } from "./rollout/advance.ts"
 import { followMaintenance } from "./rollout/maintenance.ts"
 import { followOutage } from "./rollout/outage-hold.ts"
+import { pauseAtStart, planPause } from "./rollout/pause.ts"
 import { queuedChecks } from "./rollout/queued-checks.ts"
 import { cancelBlockedRecreate, mayRecreate } from "./rollout/recreate.ts"
 import { leaveWithdrawn } from "./rollout/supersede.ts"
@@ -75,6 +76,7 @@ export function settle(draft: Draft): void {
     retireUnstartedServices(draft)
     hooksAfter(draft)
     bisect(draft)
+    if (draft.events.length === before) queueRollouts(draft, true)
     if (draft.events.length === before) rehearse(draft)
     if (draft.events.length === before) planFailures(draft)
     if (draft.events.length === before) return
@@ -114,9 +116,11 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
   }
   if (!prepareServices(draft, rollout)) return
   if (!mayContract(draft, contract)) return
-  if (!(rollout.strategy === "recreate" ? mayRecreate(draft, rollout) : hasCapacity(draft, rollout, region)))
-    return
+  const pause = pauseAtStart(draft.state, rollout)
+  const replacesAtOnce = rollout.strategy === "recreate" || pause?.purpose === "cutover"
+  if (!(replacesAtOnce ? mayRecreate(draft, rollout) : hasCapacity(draft, rollout, region))) return
   if (!queuedChecks.every(({ beforeStart }) => beforeStart?.(draft, rollout) ?? true)) return
+  if (pause && !planPause(draft, rollout, pause)) return
   draft.conclude(
     {
       type: "rollout-started",
@@ -127,5 +131,5 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
       ? `approved by ${rollout.approval.by}: ${rollout.approval.reason}`
       : `${regionPolicy(rollout).name} requires no approval`,
   )
-  startProvisioning(draft, rollout, 0)
+  startProvisioning(draft, draft.rollout(rollout.number) ?? rollout, 0)
 }

@@ -55,6 +55,7 @@ import type {
   Wanted,
 } from "./state/effects.ts"
 import { baselineRouteOf, poolName, previewName, routeName } from "./state/input.ts"
+import { isRestartingAfterPause, longestGap } from "./state/pause.ts"
 import { activeIn, groupsIn, placesOf, webInstances } from "./state/places.ts"
 import { typeOf, web } from "./state/process-types.ts"
 import { servingRollout } from "./state/region-addresses.ts"
@@ -328,8 +329,6 @@ function rehearsalOf(rollout: Rollout): Pick<RouteSpec, "remembersRequests" | "r
   return { remembersRequests: true, ...(isDue && { reportsRequests: true }) }
 }
 
-/** Most load balancers give up on a request after a minute. */
-const longestGap = 60_000
 /** A longer warm-up also needs time with the full traffic. */
 const longestSlowStart = 30_000
 
@@ -339,7 +338,9 @@ function handoverOf(
   serving: Rollout,
 ): Pick<RouteSpec, "drainStreams" | "waitForPool" | "slowStart"> {
   const latest = activeIn(app, region) ?? serving
-  const hasGap = latest.strategy === "recreate" || serving.strategy === "recreate"
+  // A pause that was given up lasts until the previous release has started again.
+  const isPaused = activeIn(app, region)?.pause !== undefined || isRestartingAfterPause(app, region)
+  const hasGap = latest.strategy === "recreate" || serving.strategy === "recreate" || isPaused
   // A rollback must move the traffic at once.
   const warmup =
     latest.purpose === "restore" || isLeaving(latest) ? 0 : (regionPolicy(latest).compare?.warmup ?? 0)

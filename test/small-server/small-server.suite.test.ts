@@ -69,7 +69,7 @@ function initialize({ repository: cwd, ports }: Cluster): void {
   execFileSync(resolve("bin/immunity"), ["init", "--app", "papi"], { cwd, stdio: "ignore" })
   const free = ports.slice(1)
   const text = readFileSync(file, "utf8").replaceAll(/listen: \d+/g, () => `listen: ${free.shift()}`)
-  expect(text).toMatch(/copy: true.*db: postgresql.*keepFor.*explore: true/s)
+  expect(text).toMatch(/bridge: true.*db: postgresql.*keepFor.*explore: true/s)
   writeFileSync(file, text)
 }
 

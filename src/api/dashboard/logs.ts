@@ -82,7 +82,12 @@ function sourcesIn(events: readonly Recorded[]): readonly LogSource[] {
       case "verifying-started":
         return event.tests.map(({ job, name }) => inRollout(event.rollout, "test", job, name))
       case "migration-trial-started":
-        return inRollout(event.rollout, "release", event.job.id, "Migration trial")
+        return inRollout(
+          event.rollout,
+          "release",
+          event.job.id,
+          `Migration trial${event.ahead ? ` for ${event.ahead}` : ""}`,
+        )
       case "snapshot-started":
         return inRollout(event.rollout, "release", event.job.id, "Snapshot")
       case "snapshot-restore-requested":

@@ -2,7 +2,7 @@ import { instancesFor } from "../../core/instances/schedule.ts"
 import { changedKeys } from "../../core/model/configuration.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
-import { isIrreversible } from "../../core/releases/data-barrier.ts"
+import { isDeclaredIrreversible } from "../../core/releases/data-barrier.ts"
 import { undoingSettings } from "../../core/releases/revert-configuration.ts"
 import { isInterruptible } from "../../core/rollout/release-command.ts"
 import { fallbackPool } from "../../core/rollout/rollback.ts"
@@ -139,7 +139,7 @@ function locks(rollout: Rollout, on: "halt" | "rollback"): string[] {
 }
 
 function irreversible(app: Application, rollout: Rollout): string[] {
-  if (!isIrreversible(app, rollout)) return []
+  if (!isDeclaredIrreversible(app, rollout)) return []
   const globs = rollout.policy.rollback.irreversible.join(", ")
   return [
     `CAREFUL: this release changes ${globs}; check that the previous release is compatible with those changes`,

@@ -29,6 +29,7 @@ function windowOf(app: Application, rollout: Rollout): string {
   const before = rollout.from === undefined ? undefined : app.rollouts[rollout.from]?.release
   const old = before === undefined ? "the previous release" : shortCommit(before)
   const region = app.regions.find(({ name }) => name === rollout.region)
+  if (rollout.pause?.purpose === "cutover") return `${old} stops before the migration of ${own}`
   if (rollout.phase.name === "queued") return `${own} and ${old} will both run during the rollout`
   if (!terminal(rollout.phase))
     return `${own} and ${old} both run until the rollout succeeds or is rolled back`

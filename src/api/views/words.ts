@@ -120,9 +120,18 @@ export function titleOf(event: Event): string {
     case "exploration-passed":
       return event.gate === "opened" ? "Waiting for approval" : "No finding of the exploration is open"
     case "migration-trial-started":
-      return "Migration trial started"
+      return event.ahead ? `Migration trial started on the data of ${event.ahead}` : "Migration trial started"
     case "migration-trial-ended":
       return event.result.kind === "tried" ? "Migration tried on a copy" : "Migration not tried"
+    case "pause-planned":
+      return event.purpose === "cutover" ? "Cutover planned" : "Pause planned for a bridge"
+    case "pause-started":
+      return "Stopping the previous release for the migration"
+    case "bridge-started":
+      return event.bridging.step === "before" ? "Preparing bridges" : "Setting the defaults of bridges"
+    case "bridge-ended":
+      if (event.failure !== undefined) return "Bridging failed"
+      return event.step === "before" ? "Bridges prepared" : "Bridging finished"
     case "migration-halted":
       return "Halted by its migration trial"
     case "migration-accepted":

@@ -1,9 +1,14 @@
-import type { ServerName } from "../model/ids.ts"
+import type { RegionName, ServerName } from "../model/ids.ts"
 import type { Snapshot } from "../model/migration-trial.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
 import { isReplacingData } from "../state/data-jobs.ts"
-import type { MigrationTrialEvent, SnapshotRestore, SnapshotRestoreEvent } from "../state/migration-trial.ts"
+import type {
+  MigrationTrial,
+  MigrationTrialEvent,
+  SnapshotRestore,
+  SnapshotRestoreEvent,
+} from "../state/migration-trial.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { inPool, inRegion, inRelease } from "./update.ts"
 
@@ -17,9 +22,9 @@ function evolved(rollout: Rollout, event: MigrationTrialEvent, at: Instant): Rol
   if (rollout.purpose !== "deploy" || rollout.phase.name !== "queued") return rollout
   switch (event.type) {
     case "migration-trial-started":
-      return { ...rollout, migrationTrial: { job: event.job } }
+      return withTrial(rollout, event.ahead, () => ({ job: event.job }))
     case "migration-trial-ended":
-      return { ...rollout, migrationTrial: { ...rollout.migrationTrial, result: event.result } }
+      return withTrial(rollout, event.ahead, (trial) => ({ ...trial, result: event.result }))
     case "snapshot-started":
       return { ...rollout, snapshot: { job: event.job, attempt: event.attempt } }
     case "snapshot-ended": {
@@ -31,6 +36,27 @@ function evolved(rollout: Rollout, event: MigrationTrialEvent, at: Instant): Rol
     }
   }
 }
+
+const withTrial = (
+  rollout: Extract<Rollout, { purpose: "deploy" }>,
+  ahead: RegionName | undefined,
+  change: (trial: MigrationTrial | undefined) => MigrationTrial,
+): Rollout =>
+  ahead === undefined
+    ? { ...rollout, migrationTrial: change(rollout.migrationTrial) }
+    : { ...rollout, trialsAhead: { ...rollout.trialsAhead, [ahead]: change(rollout.trialsAhead?.[ahead]) } }
+
+/** The data of a region has changed, so the trials that earlier regions have made on it no longer hold. */
+export const withoutTrialsOn = (app: Application, region: RegionName | undefined): Application =>
+  app.regions.reduce(
+    (state, { active = 0 }) =>
+      inPool(state, active, (rollout) => {
+        if (rollout.purpose !== "deploy" || rollout.phase.name !== "queued") return rollout
+        const { [region ?? ""]: stale, ...trialsAhead } = rollout.trialsAhead ?? {}
+        return stale ? { ...rollout, trialsAhead } : rollout
+      }),
+    app,
+  )
 
 export function evolveSnapshotRestore(app: Application, event: SnapshotRestoreEvent): Application {
   if (event.type === "snapshot-restore-requested") {
@@ -121,6 +147,6 @@ function withoutMigrationsSince(app: Application, { snapshot, reason }: Snapshot
           reason !== undefined && { discardedTrials: [...discardedTrials, migrationTrial] }
         return { ...rollout, ...kept, migrationTrial: undefined }
       }),
-    unmigrated,
+    withoutTrialsOn(unmigrated, region),
   )
 }

@@ -6,7 +6,8 @@ import type { Application, Commit, CommitState, Region } from "../state/applicat
 import type { Recorded } from "../state/events.ts"
 import { emptyPlace, runningIn } from "../state/places.ts"
 import { isOpen } from "../state/rollout.ts"
-import { inPool, inRelease } from "./update.ts"
+import { withoutTrialsOn } from "./evolve-migration-trial.ts"
+import { inPool, inRegion, inRelease } from "./update.ts"
 
 const keptCommits = 50
 
@@ -182,7 +183,12 @@ export function releaseCommandEnded(
   { releaseJob: _, ...app }: Application,
   event: Extract<Recorded["event"], { type: "release-command-ended" }>,
 ): Application {
-  return event.failure === undefined ? migrated(app, event.rollout) : app
+  if (event.failure !== undefined) return app
+  const { region = "", pause } = app.rollouts[event.rollout] ?? {}
+  const changed = withoutTrialsOn(migrated(app, event.rollout), region)
+  return pause?.purpose === "cutover"
+    ? inRegion(changed, region, (known) => ({ ...known, kept: [] }))
+    : changed
 }
 
 export function migrated(app: Application, number: RolloutNumber): Application {

@@ -57,6 +57,10 @@ function keepGroup(draft: Draft, name: Region["name"], rollout: Rollout, type: s
 function whyUnneeded({ state }: Draft, rollout: Rollout): string {
   if (isReplacingData(state, rollout.region)) return "a snapshot is being restored"
   if (isStopped(state, rollout.region)) return "an operator stopped the region"
+  const isPaused = state.regions.some(
+    ({ name, active = 0 }) => name === rollout.region && state.rollouts[active]?.pause,
+  )
+  if (isPaused && !isShutDown(rollout)) return "nothing may write during the migration"
   return isShutDown(rollout)
     ? "an experiment tests whether the region recovers without it"
     : "another instance takes over its work"

@@ -1,11 +1,13 @@
 import type { Application, Instance, Region } from "../state/application.ts"
 import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
+import { isPausing } from "../state/pause.ts"
 import { activeIn, awaitsReleaseCommand } from "../state/places.ts"
 import { isSingleton, processOf, sizeOf, typeOf, web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { underway } from "../state/rollout.ts"
 import { isShutDown } from "../state/suspicion.ts"
 import { instancesFor } from "./schedule.ts"
+import { waitsForItsServer } from "./servers.ts"
 import { isLeaving, latestServing, trafficStep } from "./traffic.ts"
 
 export const instancesOf = ({ instances }: Region, { number }: Rollout, type: string): readonly Instance[] =>
@@ -21,7 +23,7 @@ export const wantedCount = (
   rollout: Rollout,
   type: string,
 ): number | undefined =>
-  isStoppedForRestore(app, region, rollout)
+  isStoppedForRestore(app, region, rollout) || isStoppedForPause(app, region, rollout, type)
     ? 0
     : type === web
       ? wantedWeb(app, region, rollout)
@@ -32,6 +34,15 @@ function isStoppedForRestore(app: Application, region: Region, { number }: Rollo
   if (mustNotWrite(app, region.name)) return true
   const isReturning = region.restore !== undefined || activeIn(app, region)?.purpose === "restore"
   return isReplacingData(app, region.name) && isReturning && number !== region.active
+}
+
+/** Workers may take long to finish their jobs, so they stop first, while the region still serves. */
+function isStoppedForPause(app: Application, region: Region, { number }: Rollout, type: string): boolean {
+  const active = activeIn(app, region)
+  if (active?.pause?.step !== "started" || active.number === number || !isPausing(app, active)) return false
+  const isFinishing = (one: Instance): boolean =>
+    typeOf(one) !== web && one.pool !== active.number && !waitsForItsServer(app, one)
+  return type !== web || !Object.values(region.instances).some(isFinishing)
 }
 
 function wantedWeb(app: Application, region: Region, rollout: Rollout): number | undefined {

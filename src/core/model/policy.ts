@@ -74,6 +74,8 @@ export type CopyPolicy = {
   readonly maxLock: Duration
   readonly snapshots: number
   readonly keepFor: Duration
+  readonly bridge?: true
+  readonly cutover?: false
   /** Intended changes, in the syntax of `accept`. */
   readonly accept: readonly string[]
 }

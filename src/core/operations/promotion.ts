@@ -6,19 +6,23 @@ import { allTraffic, scheduleFor } from "../instances/schedule.ts"
 import { sameValues } from "../model/configuration.ts"
 import type { AppName, CommitId, JobId, RolloutNumber } from "../model/ids.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
+import { lastingChange } from "../releases/data-barrier.ts"
 import { switchesDatabase } from "../releases/database-switch.ts"
 import { gateIn, needsApproval } from "../releases/gate.ts"
 import { majorReasons } from "../releases/major.ts"
 import { migrationsBetween } from "../releases/migrations.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
-import { needsExploration } from "../rollout/explore.ts"
+import { needsExploration, reasonToHurry } from "../rollout/explore.ts"
+import { pendingCheck } from "../rollout/queued-checks.ts"
 import { yieldToNewer } from "../rollout/supersede.ts"
 import type { Application, Commit, Region, Release } from "../state/application.ts"
+import { dataJobs } from "../state/data-jobs.ts"
 import { headRelease, newestRelease } from "../state/newest-release.ts"
-import { activeIn, keepsCommit, servedIn, stableIn } from "../state/places.ts"
+import { hasCutOver } from "../state/pause.ts"
+import { activeIn, keepsCommit, productionRegions, servedIn, stableIn } from "../state/places.ts"
 import { inheritedScale } from "../state/process-types.ts"
 import { unpassedChecks } from "../state/required-checks.ts"
-import type { Rollout } from "../state/rollout.ts"
+import { queueHaltOf, type Rollout } from "../state/rollout.ts"
 import { hasStopped, isPostponed, isSound } from "../state/soundness.ts"
 import { type ConfigurationFirst, configurationFirst, hasGivenWay } from "./configuration-first.ts"
 
@@ -57,8 +61,12 @@ export function startBuild(draft: Draft, commit: CommitId, because: string, bise
 /** The beginning of the names of a commit's builds; their number follows. */
 export const buildsOf = (app: AppName, commit: CommitId): JobId => `${app}-build-${commit.slice(0, 12)}-`
 
-/** Queues rollouts: a success in one region makes a candidate for the next, where the newest one wins. */
-export function queueRollouts(draft: Draft): void {
+/**
+ * Queues rollouts: a success in one region makes a candidate for the next, where the newest one wins. A queued rollout
+ * whose checks have begun gives way only once it is stuck, or else frequent commits would keep every release from
+ * shipping. `isSettled`: no other rule has anything left to do, so a rollout without a job is stuck.
+ */
+export function queueRollouts(draft: Draft, isSettled = false): void {
   for (let i = 0; i < draft.state.regions.length; i++) {
     const region = draft.state.regions[i]
     if (!region || region.restore) continue
@@ -84,6 +92,7 @@ export function queueRollouts(draft: Draft): void {
         yieldToNewer(draft, active)
         continue
       }
+      if (isWorthFinishing(draft.state, active, release, isSettled)) continue
       draft.conclude(
         { type: "rollout-superseded", rollout: active.number, supersededBy: release.id },
         "a newer release reached this region",
@@ -91,6 +100,20 @@ export function queueRollouts(draft: Draft): void {
     }
     queue(draft, region, release, i)
   }
+}
+
+/** A hotfix, an operator's choice and a new configuration do not wait, and neither does a fix for an outage. */
+function isWorthFinishing(app: Application, queued: Rollout, newer: Release, isSettled: boolean): boolean {
+  const own = app.releases[queued.release]
+  const hasBegun =
+    queued.migrationTrial?.job !== undefined || own?.exploration?.job?.rollout === queued.number
+  if (!own || !hasBegun || !isSound(app, own) || queueHaltOf(queued)) return false
+  const isUrgent =
+    newer.selected ||
+    newer.configuration.version !== own.configuration.version ||
+    productionRegions(app).some((region) => reasonToHurry(app, { ...queued, release: newer.id }, region))
+  const isOtherJobRunning = app.releaseJob !== undefined || dataJobs(app).length > 0
+  return !isUrgent && (!isSettled || pendingCheck(queued) !== undefined || isOtherJobRunning)
 }
 
 /** The rollout that it supersedes is queued again afterwards, with the new values and all its checks. */
@@ -210,6 +233,12 @@ function lastGood(app: Application, region: Region): Release | undefined {
   const successOf = ({ id }: Release): Rollout | undefined => successes.findLast((one) => one.release === id)
   const release = newestRelease(app, (known) => successOf(known) !== undefined && isSound(app, known))
   if (!release || artifactGone(app, release) || triedAfter(app, region, release, stable)) return undefined
+  if (
+    Object.values(app.rollouts).some(
+      (one) => one.region === region.name && hasCutOver(app, one) && lastingChange(app, release.id, one),
+    )
+  )
+    return undefined
   // Where production keeps the release for its secret or its hotfix, the older one is no safer here.
   const isClosed = app.regions.some((other) => {
     const live = other.policy.production ? stableIn(app, other) : undefined

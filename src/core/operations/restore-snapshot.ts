@@ -6,6 +6,7 @@ import { commitOf } from "../model/configuration.ts"
 import { sharesSchema } from "../model/database-scope.ts"
 import type { JobId } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import { adviceOnRegionAhead } from "../releases/regions-ahead.ts"
 import { originOf, pendingRollback, retainedRollouts } from "../releases/rollback-target.ts"
 import { supersede } from "../rollout/supersede.ts"
 import { snapshotResultOf } from "../rollout/try-migration.ts"
@@ -191,6 +192,8 @@ export function endSnapshotRestore(draft: Draft, id: JobId, outcome: JobOutcome)
   const isUnchanged = restore.step !== "writing" && { isUnchanged: true }
   const because = `snapshot ${restore.snapshot.id} ${isUncertain ? "may have been" : "was"} restored in ${region.name}`
   const deadline = draft.at + 2 * region.policy.deadline
+  const queued = activeIn(draft.state, region)
+  const wasAhead = queued !== undefined && adviceOnRegionAhead(draft.state, queued) !== undefined
   draft.conclude(
     {
       type: "snapshot-restore-ended",
@@ -203,15 +206,21 @@ export function endSnapshotRestore(draft: Draft, id: JobId, outcome: JobOutcome)
   )
   if (!restore.inPlace || (result.failure !== undefined && !isUncertain)) return
   const target = result.failure === undefined ? releaseFor(draft.state, restore.snapshot) : undefined
+  // This restore is the advice for its halt, so it is tried again on the restored data.
+  const isRepair = target !== undefined && wasAhead
   if (target && productionRegions(draft.state).some(({ name }) => name === region.name))
     restoreWithData(draft, target, region, because)
   else if (target) {
-    const queued = activeIn(draft.state, region)
-    if (queued) supersede(draft, queued, because)
+    if (isRepair)
+      draft.conclude(
+        { type: "rollout-superseded", rollout: queued.number, supersededBy: target.release },
+        because,
+      )
+    else if (queued) supersede(draft, queued, because)
     const request = { release: target.release, origin: originOf(target), reason: because }
     draft.conclude({ type: "restore-requested", region: region.name, restore: request }, because)
   }
-  if (draft.state.locks.some(({ scope }) => scope.kind === "app")) return
+  if (isRepair || draft.state.locks.some(({ scope }) => scope.kind === "app")) return
   const lock = {
     id: draft.state.nextLock,
     scope: { kind: "app" },

@@ -9,6 +9,7 @@ import type { Application, Region } from "../state/application.ts"
 import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
 import { type Effect, inTransit } from "../state/effects.ts"
 import type { TaskFacts } from "../state/input.ts"
+import { isPausing } from "../state/pause.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { sizeOf } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -77,10 +78,17 @@ export function delayOf(app: Application, schedule: ScheduleState, at: Instant):
     return "the region is in maintenance mode"
   if (app.releaseJob && app.rollouts[app.releaseJob.rollout]?.region === schedule.region)
     return "a release command is running"
+  if (app.regions.some((region) => region.name === schedule.region && isPaused(app, region)))
+    return "the region is paused for a migration"
   if (isLeft(app, schedule.server)) return `server ${schedule.server} is unreachable or drained`
   return at < (schedule.notBefore ?? 0)
     ? "its previous run may still be in progress on a lost server"
     : undefined
+}
+
+function isPaused(app: Application, region: Region): boolean {
+  const active = activeIn(app, region)
+  return active !== undefined && isPausing(app, active) && runningRollout(app, region) !== active
 }
 
 /** The runs to start and to stop now. Of several due times that were missed, only the last one is run. */

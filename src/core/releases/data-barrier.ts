@@ -4,6 +4,7 @@ import { commitOf } from "../model/configuration.ts"
 import { type ReleaseId, shortCommit } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Commit, Region } from "../state/application.ts"
+import { hasCutOver } from "../state/pause.ts"
 import { stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 
@@ -36,8 +37,12 @@ export function dataBarrier(
   return undefined
 }
 
+/** Whether the previous release is known or declared not to work once the rollout has changed the data. */
+export const isIrreversible = (app: Application, rollout: Rollout): boolean =>
+  hasCutOver(app, rollout) || isDeclaredIrreversible(app, rollout)
+
 /** Whether the rollout brings an irreversible commit to its region, also one that a later commit has superseded. */
-export function isIrreversible(app: Application, { release, from = 0 }: Rollout): boolean {
+export function isDeclaredIrreversible(app: Application, { release, from = 0 }: Rollout): boolean {
   const previous = app.rollouts[from]?.release
   const commits = previous === undefined ? [] : commitsSince(app, previous, release)
   return (
@@ -57,7 +62,10 @@ export function lastingChange(
   // The state keeps fewer commits than its rollouts may span.
   const isForgotten = !app.commits.some(({ id }) => id === commitOf(target))
   const release = app.releases[rollout.release]
-  const isLater = isForgotten && (release?.builtAt ?? 0) > (app.releases[target]?.builtAt ?? 0)
+  const isNewer = (release?.builtAt ?? 0) > (app.releases[target]?.builtAt ?? 0)
+  if (hasCutOver(app, rollout) && (isForgotten ? isNewer : commits.length > 0))
+    return "has a migration that breaks earlier releases"
+  const isLater = isForgotten && isNewer
   const changes = [
     ...commits,
     ...(isLater ? [{ migrations: rollout.migrations, irreversible: release?.irreversible }] : []),

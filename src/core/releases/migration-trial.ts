@@ -8,9 +8,12 @@ import {
 } from "../model/migration-trial.ts"
 import { type QueuedFinding, queuedFinding } from "../model/queued-checks.ts"
 import type { Application } from "../state/application.ts"
+import { activeIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { isIrreversible } from "./data-barrier.ts"
+import { isDeclaredIrreversible } from "./data-barrier.ts"
 import { acceptedChanges } from "./intended-changes.ts"
+import { describeCutover, neededPause, pauseFindings } from "./needed-pause.ts"
+import { adviceOnRegionAhead, resultsAhead } from "./regions-ahead.ts"
 import { unrefutedFindings } from "./unrefuted-findings.ts"
 
 /** A finding counts as accepted if the release declares that kind of change. */
@@ -36,8 +39,25 @@ function findingsWithRules(app: Application, rollout: Rollout): readonly Migrati
       ? [migrationFinding("unprotected", "", `was not tried, because ${result.because}`)]
       : missingSnapshot(result, rollout.snapshot?.failure)
   const unchecked = isWaived ? [] : [...earlier, ...missing]
-  return [...found, ...unchecked]
+  const own = [...found, ...pauseFindings(app, rollout, result), ...unchecked]
+  const ahead = new Map(findingsAhead(app, rollout).map((finding) => [finding.entry, finding]))
+  for (const { entry } of own) ahead.delete(entry)
+  return [...own, ...ahead.values()]
 }
+
+/** A later region may be about to run an earlier commit's migration, whose findings were accepted for that commit. */
+const findingsAhead = (app: Application, rollout: Rollout): readonly MigrationFinding[] =>
+  resultsAhead(app, rollout).flatMap(({ there, result }) => {
+    const region = app.regions.find(({ name }) => name === there.region)
+    const earlier = region && activeIn(app, region)
+    const found = (result.kind === "tried" ? result.findings : []).map((finding) => ({
+      ...finding,
+      because: `${finding.because} in ${there.region}`,
+    }))
+    return [...found, ...pauseFindings(app, there, result)].filter(
+      (finding) => !earlier || !isAcceptedIn(app, earlier, finding),
+    )
+  })
 
 const isAcceptedIn = (app: Application, rollout: Rollout, { entry, rule }: MigrationFinding): boolean =>
   acceptedChanges(app, rollout).includes(entry) || declaredRules(app, rollout).includes(rule)
@@ -66,25 +86,33 @@ function missingSnapshot(
 /** A contract step promises that the serving release no longer needs what it removes, which a replay can refute. */
 function declaredRules(app: Application, rollout: Rollout): readonly MigrationRule[] {
   if (rollout.policy.releaseCommand?.copy?.pinned) return []
-  if (isIrreversible(app, rollout)) return ["data", "breaks", "replay"]
+  if (isDeclaredIrreversible(app, rollout)) return ["data", "breaks", "replay"]
   return rollout.migrations?.contract.length ? ["data", "breaks"] : []
 }
 
 /** The trial's result and the snapshot, as a clause that continues "Its migration was". Undefined without a result. */
-export function migrationClause({ migrationTrial, snapshot }: Rollout): string | undefined {
-  const saved =
-    snapshot?.taken === undefined ? "" : `; snapshot ${snapshot.taken} has the data from before it`
-  return migrationTrial?.result && `${describeTrial(migrationTrial.result)}${saved}`
+export function migrationClause({ migrationTrial, snapshot, pause }: Rollout): string | undefined {
+  const result = migrationTrial?.result
+  if (!result) return undefined
+  const isCutover = pause?.purpose === "cutover"
+  return [
+    describeTrial(isCutover && result.kind === "tried" ? { ...result, bridges: [] } : result),
+    ...(isCutover ? ["the region is cut over, without a canary or a rollback"] : []),
+    ...(snapshot?.taken === undefined ? [] : [`snapshot ${snapshot.taken} has the data from before it`]),
+  ].join("; ")
 }
 
 /** The parts of a migration's protection that were missing. */
-export function migrationGaps({ migrationTrial, snapshot }: Rollout): readonly string[] {
+export function migrationGaps({ migrationTrial, snapshot, bridgeFailure }: Rollout): readonly string[] {
   const result = migrationTrial?.result
   return [
     ...(result?.kind === "skipped" ? [describeTrial(result)] : (result?.gaps ?? [])),
     ...(snapshot?.failure === undefined
       ? []
       : [`no complete snapshot was taken, because ${snapshot.failure}`]),
+    ...(bridgeFailure === undefined
+      ? []
+      : [`the defaults of its bridges were not set, because ${bridgeFailure}`]),
   ]
 }
 
@@ -95,6 +123,7 @@ const remedies: Readonly<Record<MigrationRule, string>> = {
   breaks:
     "Split the change: give a new column a default in the database or allow NULL, and remove or rename something only after a release that no longer uses it.",
   replay: "Split the change, so that the previous release works on the new schema.",
+  pause: "Accept the pause at a quiet time.",
   snapshot: "Remove the cause, then halt and retry the rollout.",
   unprotected: "Remove the cause, then halt and retry the rollout.",
 }
@@ -105,6 +134,18 @@ export function migrationRemedy(app: Application, rollout: Rollout): string {
     open.some((one) => one.entry === entry),
   )
   const retry = isEarlier ? ["If this commit has the fix, halt and retry the rollout to try it again."] : []
-  const steps = [...new Set(open.map(({ rule }) => remedies[rule])), ...retry].join(" ")
-  return `The data in ${rollout.region} is unchanged. ${steps}`
+  // A change that is found by its definition explains the steps of the replay that it breaks.
+  const explained = open.filter(({ rule }) => rule !== "replay" || !open.some((one) => one.rule === "breaks"))
+  const steps = new Set(
+    explained.map(
+      ({ rule, edit }) =>
+        (rule === "failure" && adviceOnRegionAhead(app, rollout)) || (edit ?? remedies[rule]),
+    ),
+  )
+  const trials = [{ there: rollout, result: rollout.migrationTrial?.result }, ...resultsAhead(app, rollout)]
+  const cutover = trials
+    .map(({ there, result }) => describeCutover(there, neededPause(app, there, result)))
+    .findLast(Boolean)
+  const unchanged = `The data in ${trials.map(({ there }) => there.region).join(" and ")} is unchanged.`
+  return [unchanged, ...steps, ...retry, ...(cutover ? [cutover] : [])].join(" ")
 }

@@ -6,6 +6,7 @@ import type { Migrations } from "../model/migrations.ts"
 import type { MigrationPolicy, Policy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Region } from "../state/application.ts"
+import { hasCutOver } from "../state/pause.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { isPostponed } from "../state/soundness.ts"
 import { commitsSince } from "./data-barrier.ts"
@@ -172,14 +173,18 @@ export function mayContract(draft: Draft, wait: ContractWait | undefined): boole
   return false
 }
 
-/** Why a contract migration prevents a rollback, unless it is overridden. */
+/** Why a contract migration or a cutover prevents a rollback, unless it is overridden. */
 export function rollbackBarrier(app: Application, rollout: Rollout, at: Instant): string | undefined {
   const contract = rollout.migrations?.contract ?? []
   const { override } = app
   const overridden =
     override !== undefined && at < override.until && (override.region ?? rollout.region) === rollout.region
-  if (contract.length === 0 || rollout.phase.name !== "succeeded" || overridden) return undefined
+  if (overridden) return undefined
   const before = rollout.from === undefined ? undefined : app.rollouts[rollout.from]?.release
   const old = before === undefined ? "the previous release" : shortCommit(before)
+  // Until the new release has started, the previous one may be better than none.
+  if (rollout.hadTraffic && hasCutOver(app, rollout))
+    return `${old} does not work with the data after the migration of ${shortCommit(rollout.release)}: fix forward with a new commit. To return all the same, first run: immunity override ${app.app} --for 15m --reason WHY`
+  if (contract.length === 0 || rollout.phase.name !== "succeeded") return undefined
   return `${shortCommit(rollout.release)} removed data that ${old} may need (contract migration ${contract.join(", ")}): fix forward with a new commit. If you know that ${old} is compatible, run immunity override first`
 }

@@ -1,3 +1,4 @@
+import type { RegionName } from "../model/ids.ts"
 import type { MigrationFinding, MigrationSummary } from "../model/migration-trial.ts"
 import type { Application } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -15,10 +16,9 @@ export function unrefutedFindings(app: Application, rollout: Rollout): readonly 
   const builtAt = ({ release }: Rollout): number => app.releases[release]?.builtAt ?? 0
   const includes = (later: Rollout, earlier: Rollout): boolean =>
     later.number >= earlier.number && builtAt(later) >= builtAt(earlier)
-  const rollouts = Object.values(app.rollouts).filter(
-    (one) => one.region === rollout.region && includes(rollout, one),
-  )
-  const trials = rollouts.flatMap(trialsOf)
+  const included = Object.values(app.rollouts).filter((one) => includes(rollout, one))
+  const rollouts = included.filter(({ region }) => region === rollout.region)
+  const trials = included.flatMap((one) => trialsOn(rollout.region, one))
   return trials.flatMap(({ of, result }, at) => {
     const isRefuted = trials
       .slice(at + 1)
@@ -30,8 +30,9 @@ export function unrefutedFindings(app: Application, rollout: Rollout): readonly 
   })
 }
 
-/** Oldest first. */
-const trialsOf = (of: Rollout): readonly EarlierTrial[] =>
-  [...(of.discardedTrials ?? []), of.migrationTrial].flatMap((trial) =>
-    trial?.result?.kind === "tried" ? { of, result: trial.result } : [],
-  )
+/** The trials that a rollout has made on the data of a region, oldest first. */
+const trialsOn = (region: RegionName, of: Rollout): readonly EarlierTrial[] =>
+  (of.region === region
+    ? [...(of.discardedTrials ?? []), of.migrationTrial]
+    : [of.trialsAhead?.[region]]
+  ).flatMap((trial) => (trial?.result?.kind === "tried" ? { of, result: trial.result } : []))

@@ -11,6 +11,7 @@ import { shortCommit } from "../model/ids.ts"
 import { testJob } from "../model/test-jobs.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Region } from "../state/application.ts"
+import { hasCutOver } from "../state/pause.ts"
 import { awaitsReleaseCommand, runningIn, webInstances } from "../state/places.ts"
 import { addressesOf } from "../state/region-addresses.ts"
 import { type Rollout, regionPolicy, type TestRun, type Underway } from "../state/rollout.ts"
@@ -18,6 +19,7 @@ import { endBisectionTest } from "./end-bisection-test.ts"
 import { describeEvidence } from "./evidence-summary.ts"
 import { expedite } from "./failing-baseline.ts"
 import { awaitsRollbackBudget, holdRollout } from "./hold.ts"
+import { awaitsBaseline } from "./pause.ts"
 import { isRehearsing } from "./rehearsal.ts"
 import { isBehindTheData, skipReleaseCommand, startReleaseCommand } from "./release-command.ts"
 import { rollBack, rollBackAtLast } from "./rollback.ts"
@@ -144,6 +146,7 @@ function provision(
   const needed = instancesFor(step, regionPolicy(rollout).size)
   const ready = knownReady(draft, rollout, region)
   if (ready.length >= needed) {
+    if (awaitsBaseline(draft, rollout, region)) return
     const fresh = rollout.purpose !== "restore" && ready.some((instance) => instance.step === phase.step)
     return fresh ? startVerifying(draft, rollout, phase.step) : startStep(draft, rollout, phase.step)
   }
@@ -178,8 +181,9 @@ function resumeWithCapacity(draft: Draft, rollout: Rollout, region: Region, duri
 }
 
 function startVerifying(draft: Draft, rollout: Rollout, step: number): void {
-  // Later steps serve the same pages, and a canary with traffic must not wait for a browser.
-  const skipped = step > 0 ? rollout.policy.tests.find((test) => "pages" in test)?.name : undefined
+  // Later steps serve the same pages, and neither a canary with traffic nor held requests may wait for a browser.
+  const isUrgent = step > 0 || (hasCutOver(draft.state, rollout) && regionPolicy(rollout).production)
+  const skipped = isUrgent ? rollout.policy.tests.find((test) => "pages" in test)?.name : undefined
   const tests = regionPolicy(rollout)
     .tests.filter((name) => name !== skipped)
     .map(
@@ -207,7 +211,8 @@ function verify(draft: Draft, rollout: Rollout, phase: Extract<Underway, { name:
   }
   if (phase.tests.some((test) => test.passed === undefined) || isRehearsing(draft.state, rollout)) return
   const { mirror } = regionPolicy(rollout)
-  if (phase.step > 0 || !mirror) return startStep(draft, rollout, phase.step)
+  if (phase.step > 0 || !mirror || hasCutOver(draft.state, rollout))
+    return startStep(draft, rollout, phase.step)
   if (draft.region(mirror.from)?.stable === undefined) {
     // Reported once, when the next step may begin.
     if (blockerOf(draft, "advance", rollout)) return
@@ -231,7 +236,8 @@ function startStep(draft: Draft, rollout: Rollout, index: number): void {
     return endBisectionTest(draft, rollout, isGood ? "good" : "skipped", because)
   }
   const step = rollout.schedule[index]
-  if (!step || blockerOf(draft, "advance", rollout)) return
+  // After a cutover, no other release can serve while this one waits.
+  if (!step || (blockerOf(draft, "advance", rollout) && !hasCutOver(draft.state, rollout))) return
   if (!rollout.hadTraffic && !hooksPass(draft, ofRollout(rollout), "before-traffic")) return
   draft.conclude(
     { type: "step-started", rollout: rollout.number, step: index, weight: step.weight },

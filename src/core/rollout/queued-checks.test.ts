@@ -151,11 +151,33 @@ describe.each(queuedChecks)("the $title", (check) => {
     expect([live(), status().name]).toEqual(["a1", "Halted"])
   })
 
-  it.each([
-    ["running", checking],
-    ["halted", halted],
-  ])("gives way to a newer commit while it is %s, and checks that too", (_, begin) => {
-    const { push, end, rollout, jobs, live } = begin()
+  it("finishes and ships while newer commits keep arriving, of which the newest follows", () => {
+    const { push, end, rollout, live } = checking()
+    for (const commit of ["c3", "d4", "e5"]) push(commit)
+    end(example.outcome([]))
+    expect([rollout().phase.name, live()]).toEqual(["succeeded", "b2"])
+    end(example.outcome([]))
+    expect(live()).toBe("e5")
+  })
+
+  it("gives way to a waiting commit as soon as it has a finding", () => {
+    const { push, end, rollout, live } = checking()
+    push("c3")
+    end(example.outcome([finding]))
+    expect(rollout().phase.name).toBe("superseded")
+    end(example.outcome([]))
+    expect(live()).toBe("c3")
+  })
+
+  it("gives way to a hotfix while it is running", () => {
+    const { push, act, rollout } = checking()
+    push("c3")
+    act({ type: "deploy", commit: "c3".padEnd(40, "0"), hotfix: true, reason: "outage" })
+    expect(rollout().phase.name).toBe("cancelled")
+  })
+
+  it("gives way to a newer commit while it is halted, and checks that too", () => {
+    const { push, end, rollout, jobs, live } = halted()
     push("c3")
     expect([rollout().phase.name, jobs().length, live()]).toEqual(["superseded", 1, "a1"])
     end(example.outcome([]))

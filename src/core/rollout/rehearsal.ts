@@ -8,6 +8,7 @@ export const isRehearsed = (rollout: Rollout): boolean =>
   rollout.purpose === "deploy" &&
   rollout.from !== undefined &&
   rollout.strategy !== "recreate" &&
+  rollout.pause?.purpose !== "cutover" &&
   !rollout.policy.run.health.runs &&
   regionPolicy(rollout).compare !== undefined
 

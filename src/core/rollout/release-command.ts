@@ -12,8 +12,17 @@ import type { Application } from "../state/application.ts"
 import { copyJobOf, dataJobs } from "../state/data-jobs.ts"
 import { type Effect, inTransit } from "../state/effects.ts"
 import type { JobOutcome, ServerFacts } from "../state/input.ts"
+import { hasPauseDue } from "../state/pause.ts"
 import { keepsCommit } from "../state/places.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
+import {
+  abandonBridgeJob,
+  bridgeEffects,
+  endBridgeJob,
+  endReleaseJob,
+  prepareBridges,
+} from "./bridge-jobs.ts"
+import { awaitsWriters } from "./pause.ts"
 
 /** Regions may share a database, so an application runs one release command at a time. */
 export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
@@ -21,6 +30,7 @@ export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
   const because = reasonToSkip(state, rollout)
   if (because !== undefined) return skipReleaseCommand(draft, rollout, because)
   if (state.releaseJob || dataJobs(state).length > 0 || blockerOf(draft, "prepare", rollout)) return
+  if (hasPauseDue(state, rollout) || awaitsWriters(state, rollout)) return
   const server = regionPolicy(rollout).servers.find((name) => !isLeft(state, name))
   if (server === undefined) return
   // Job and server are stored first and never change, so a repeated request finds the job that is running.
@@ -29,6 +39,7 @@ export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
     { type: "release-command-started", rollout: rollout.number, job, server },
     "it runs before any instance starts",
   )
+  prepareBridges(draft, rollout, job)
 }
 
 export const skipsReleaseCommand = (app: Application, rollout: Rollout): boolean =>
@@ -105,6 +116,7 @@ export function releaseCommandEffects(app: Application): readonly Effect[] {
   const rollout = app.releaseJob && app.rollouts[app.releaseJob.rollout]
   const release = rollout && app.releases[rollout.release]
   if (!app.releaseJob || !release || !rollout.policy.releaseCommand) return []
+  if (app.releaseJob.bridging) return bridgeEffects(app)
   const { job: id, server } = app.releaseJob
   const stoppedBy = rollout.releaseCommand?.stoppedBy
   if (stoppedBy !== undefined)
@@ -122,17 +134,15 @@ export function releaseCommandEffects(app: Application): readonly Effect[] {
 
 export function endReleaseCommand(draft: Draft, job: JobId, outcome: JobOutcome): void {
   const { releaseJob } = draft.state
-  if (releaseJob?.job !== job) return
-  const failure = outcome.kind === "failed" ? { failure: outcome.because } : {}
-  draft.conclude(
-    { type: "release-command-ended", rollout: releaseJob.rollout, job, ...failure },
-    failure.failure ?? "exit code 0",
-  )
+  if (releaseJob?.bridging) endBridgeJob(draft, job, outcome)
+  else if (releaseJob?.job === job)
+    endReleaseJob(draft, releaseJob, outcome.kind === "failed" ? outcome.because : undefined)
 }
 
 /** Frees the slot of a cancelled rollout's command, but only once the command cannot be running. */
 export function abandonReleaseCommand(draft: Draft, servers: readonly ServerFacts[]): void {
   const { releaseJob } = draft.state
+  if (releaseJob?.bridging) return abandonBridgeJob(draft, servers)
   const rollout = releaseJob && draft.rollout(releaseJob.rollout)
   if (!releaseJob || rollout?.endedAt === undefined) return
   const { job, server } = releaseJob

@@ -7,6 +7,7 @@ import { obstacleToReturn } from "../releases/return-rule.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { originOf, previousIn } from "../releases/rollback-target.ts"
 import type { Application, Region } from "../state/application.ts"
+import { hasCutOver } from "../state/pause.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { type Rollout, regionPolicy, underway } from "../state/rollout.ts"
 import { receivedTraffic } from "../state/soundness.ts"
@@ -75,7 +76,7 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
 function lockIfMigrated(draft: Draft, rollout: Rollout, { because }: Retreat): void {
   if (rollout.releaseCommand && rollout.from !== undefined && isIrreversible(draft.state, rollout))
     lock(draft, rollout, "halt", {
-      because: `${because}; its irreversible release command had already started`,
+      because: `${because}; ${hasCutOver(draft.state, rollout) ? "its migration has run, and breaks the previous release" : "its irreversible release command had already started"}`,
     })
 }
 

@@ -1,87 +1,15 @@
 import { describe, expect, it } from "vitest"
-import { releaseCommandPolicy } from "../../config/release-command.ts"
-import { notificationsFor } from "../../engine/notifications.ts"
-import { CoreWorld, papiPolicy, regionOf } from "../../testing/core-world.ts"
+import { regionOf } from "../../testing/core-world.ts"
 import { migrationFinding } from "../migration/effects-on-data.ts"
-import type { Compatibility, MigrationFinding, Snapshot } from "../model/migration-trial.ts"
 import type { Policy } from "../model/policy.ts"
-import { obstacleToReturn } from "../releases/return-rule.ts"
-import { isDataJob } from "../state/effects.ts"
 import type { JobOutcome } from "../state/input.ts"
 import type { KeptSnapshot, SnapshotRestore } from "../state/migration-trial.ts"
-import type { Rollout } from "../state/rollout.ts"
 import { accountOf } from "../status/account.ts"
 import { locked } from "../status/restrictions.ts"
 import { describeRestore, restoreConsequences } from "../status/snapshots.ts"
 import { statusOf } from "../status/status.ts"
 
-const emptied = migrationFinding("data", "orders.note", "would empty orders.note in 4,210 of 4,210 rows")
-const dropped = migrationFinding("breaks", "orders.note", "drops orders.note")
-const tried = (compatibility: Compatibility, ...findings: MigrationFinding[]): JobOutcome => ({
-  ...{ kind: "tried", compatibility, findings },
-  ...{ changes: [], gaps: [], untouched: [] },
-})
-const prod = regionOf("prod", { production: true })
-
-/** A world that serves a1, and has begun the trial of b2. */
-function trying(more: Partial<Policy> = {}, changed: readonly string[] = []) {
-  const policy = papiPolicy({
-    ...releaseCommandPolicy({ run: "migrate", copy: true }),
-    notify: [{ webhook: "https://a.example", on: ["halt", "success"] }],
-    regions: [prod],
-    rollback: { irreversible: [], scope: "production" },
-    ...more,
-  })
-  const world = new CoreWorld()
-  const jobs = () =>
-    world.wants().flatMap((one) => (one.kind === "run-job" && isDataJob(one.job) ? one.job : []))
-  const act = (...[input, by]: Parameters<CoreWorld["dispatch"]>) => {
-    const decision = world.dispatch(input, by)
-    world.settle()
-    return decision
-  }
-  const end = (outcome: JobOutcome) =>
-    act({ type: "job-ended", job: jobs()[0]?.id ?? "", outcome }, "immunity")
-  const push = (name: string, files: readonly string[] = []) => {
-    world.push(name, policy, [...files])
-    world.settle()
-  }
-  push("a1")
-  while (jobs().length > 0) end(tried("unchanged"))
-  const [state, since] = [world.state, world.events.length]
-  push("b2", changed)
-  const latest = () => world.state.rollouts[world.state.nextRollout - 1] as Rollout
-  const snapshots: Snapshot[] = []
-  /** Ends the running job with a new snapshot. */
-  const save = (
-    result: object = {},
-    databases: Snapshot["databases"] = [{ engine: "sqlite", name: "data/app.db" }],
-  ) => {
-    const [job] = jobs()
-    if (!job || !("origin" in job)) throw new Error("no snapshot is wanted")
-    const id = `20260101-00000${snapshots.length}`
-    snapshots.push({
-      ...job.origin,
-      id,
-      region: job.instance.region,
-      takenAt: world.now,
-      expiresAt: world.now + job.keepFor,
-      bytes: 1,
-      databases,
-    })
-    end({ kind: "snapshots", snapshots: [...snapshots], taken: id, ...result })
-    return id
-  }
-  return {
-    ...{ world, jobs, act, end, push, save, latest },
-    accept: (...paths: string[]) =>
-      act({ type: "accept-answers", rollout: latest().number, paths, reason: "intended" }),
-    live: () => world.stableRelease("prod")?.slice(0, 2),
-    status: () => statusOf({ app: world.state, conditions: [], at: world.now }),
-    notices: () => notificationsFor(state, world.events.slice(since)).map(({ text }) => text),
-    obstacle: () => obstacleToReturn(world.state, "after-rollout", latest())?.kind,
-  }
-}
+import { dropped, emptied, prod, tried, trying } from "./migration.fixture.ts"
 
 it("tries the command, takes a snapshot, and only then migrates", () => {
   const { jobs, status, end, save, latest, live } = trying()
@@ -213,10 +141,12 @@ describe("a finding that nobody has accepted", () => {
     ["complete", tried("unknown", emptied), tried("compatible")],
     ["as incomplete as its own", { ...withGap, findings: [dropped] } as JobOutcome, withGap],
   ])("is refuted by a trial that is %s", (_, first, second) => {
-    const { end, push, save, live } = trying()
+    const { end, push, save, live, act, latest } = trying()
     end(first)
     push("c3")
     end(second)
+    // The commit would now ship, and its migration would settle the matter.
+    act({ type: "halt", rollout: latest().number, reason: "not now" })
     push("d4")
     end({ kind: "failed", because: "the disk is full" })
     save()

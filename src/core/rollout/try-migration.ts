@@ -6,21 +6,23 @@ import { describeTrial } from "../migration/summarize.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { ExplorationSpec } from "../model/exploration.ts"
 import { countOfNoun } from "../model/format-numbers.ts"
-import type { JobId } from "../model/ids.ts"
+import type { JobId, RegionName } from "../model/ids.ts"
 import { type MigrationTrialResult, type SnapshotResult, untriedEntry } from "../model/migration-trial.ts"
 import { openFindings } from "../model/queued-checks.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
 import { acceptCommand, acceptedChanges } from "../releases/intended-changes.ts"
 import { migrationFindings, migrationGaps, migrationRemedy } from "../releases/migration-trial.ts"
+import { projectedTo, regionsAhead } from "../releases/regions-ahead.ts"
 import type { Application, Region, Release } from "../state/application.ts"
 import { copyJobOf, copyJobs, dataJobs } from "../state/data-jobs.ts"
 import type { Effect, JobOfKind, JobSpec } from "../state/effects.ts"
 import type { JobOutcome } from "../state/input.ts"
 import type { DataJob } from "../state/migration-trial.ts"
 import { newestRelease } from "../state/newest-release.ts"
+import { bridgesOf, hasPauseDue } from "../state/pause.ts"
 import { activeIn, awaitsReleaseCommand, keepsCommit, stableIn } from "../state/places.ts"
-import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import { queueHaltOf, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { reasonToHurry } from "./explore.ts"
 import { endHaltInQueue, haltInQueue } from "./queue-halt.ts"
 import type { QueuedCheck } from "./queued-check.ts"
@@ -61,7 +63,7 @@ function progressOf(rollout: Rollout): ReturnType<QueuedCheck["progress"]> {
   const clause =
     job.kind === "snapshot"
       ? `waiting for a snapshot of the data in ${rollout.region}, before it is migrated`
-      : `trying its release command on a copy of the data in ${rollout.region} (immunity logs ${job.id})`
+      : `trying its release command on a copy of the data in ${job.ahead ?? rollout.region} (immunity logs ${job.id})`
   return { state: "Deploying", clause }
 }
 
@@ -73,13 +75,36 @@ function awaitsMigrationTrial(draft: Draft, rollout: Rollout): boolean {
     return true
   }
   const open = openFindings(migrationFindings(draft.state, rollout))
+  // One halt has the findings of all regions, so that one acceptance is enough.
+  const awaitsOthers = !queueHaltOf(rollout) && nextRegionAhead(draft.state, rollout) !== undefined
   // A configuration change continues without its release command instead.
-  if (open[0] && !keepsCommit(draft.state, rollout)) {
+  if (open[0] && !awaitsOthers && !keepsCommit(draft.state, rollout)) {
     const more = open.length > 1 ? `, and has ${countOfNoun(open.length - 1, "other finding")}` : ""
     if (haltInQueue(draft, rollout, { check: "migration", because: open[0].because + more })) return true
   }
   return endHaltInQueue(draft, rollout, "migration")
 }
+
+/**
+ * The next later region to try the migration on. A region that has run a migration which production then halts is
+ * ahead of it, and may refuse the commit that removes the migration again.
+ */
+function nextRegionAhead(app: Application, rollout: Rollout): Region | undefined {
+  const result = rollout.migrationTrial?.result
+  if (!result || isUnchanged(result) || keepsCommit(app, rollout) || isWaived(app, rollout)) return undefined
+  return regionsAhead(app, rollout).find(
+    (region) =>
+      !rollout.trialsAhead?.[region.name] &&
+      reasonToHurry(app, rollout, region) === undefined &&
+      serverFor(app, projectedTo(app, rollout, region.name)) !== undefined,
+  )
+}
+
+const isUnchanged = (result: MigrationTrialResult | undefined): boolean =>
+  result?.kind === "tried" && result.compatibility === "unchanged"
+
+const serverFor = (app: Application, rollout: Rollout): string | undefined =>
+  regionPolicy(rollout).servers.find((name) => !isLeft(app, name))
 
 function reasonToAbandon({ state, at }: Draft, rollout: Rollout, job: DataJob): string | undefined {
   if (isWaived(state, rollout)) return `"${untriedEntry}" was accepted`
@@ -100,14 +125,16 @@ function mayMigrate(draft: Draft, rollout: Rollout): boolean {
     return true
   }
   // Regions may share a database, and a migration that waits for a copy's locks blocks every query behind it.
-  if (state.releaseJob || dataJobs(state).length > 0) return false
-  if (result?.kind === "tried" && result.compatibility === "unchanged") return true
-  if (result && snapshot?.endedAt !== undefined && at - snapshot.endedAt <= maxSnapshotAge) return true
-  const server = regionPolicy(rollout).servers.find((name) => !isLeft(state, name))
+  if (state.releaseJob || dataJobs(state).length > 0 || hasPauseDue(state, rollout)) return false
+  if (isUnchanged(result)) return true
+  const ahead = nextRegionAhead(state, rollout)?.name
+  if (result && !ahead && snapshot?.endedAt !== undefined && at - snapshot.endedAt <= maxSnapshotAge)
+    return true
+  const server = serverFor(state, ahead ? projectedTo(state, rollout, ahead) : rollout)
   if (server === undefined) return false
   const deadlineAfter = (time: Duration): Instant =>
     at + (keepsCommit(state, rollout) ? configurationCopyTime : time)
-  if (result) {
+  if (result && !ahead) {
     const attempt = (snapshot?.attempt ?? 0) + 1
     const job = {
       id: `${state.app}-snapshot-r${number}-${attempt}`,
@@ -121,21 +148,26 @@ function mayMigrate(draft: Draft, rollout: Rollout): boolean {
     return false
   }
   // A restore discards the result, so the rollout may need a second trial.
-  const id = `${state.app}-trial-r${number}-${at.toString(36)}`
-  const job = { id, server, deadline: deadlineAfter(copyTime + 2 * command.timeout) }
+  const id = `${state.app}-trial-r${number}-${ahead ? `${state.regions.findIndex(({ name }) => name === ahead)}-` : ""}${at.toString(36)}`
+  const job = { id, server, deadline: deadlineAfter(copyTime + runsOf(rollout) * command.timeout) }
   draft.conclude(
-    { type: "migration-trial-started", rollout: number, job },
-    "the release command runs on a copy of the data first",
+    { type: "migration-trial-started", rollout: number, job, ...(ahead && { ahead }) },
+    ahead
+      ? `no region migrates before the data of ${ahead} has been tried too`
+      : "the release command runs on a copy of the data first",
   )
   return false
 }
+
+/** A trial may repeat the command: to find the cause of a failure, and to prove its bridges. */
+const runsOf = ({ policy }: Rollout): number => (policy.releaseCommand?.copy?.bridge ? 4 : 2)
 
 /** A job that failed says nothing about the release. `migrationFindings` decides whether it may continue. */
 function endCopyJob(draft: Draft, id: JobId, outcome: JobOutcome): void {
   for (const rollout of draft.state.regions.flatMap((region) => activeIn(draft.state, region) ?? [])) {
     const job = copyJobOf(rollout)
     if (job?.id !== id) continue
-    if (job.kind === "migration-trial") return endTrial(draft, rollout, outcome)
+    if (job.kind === "migration-trial") return endTrial(draft, rollout, outcome, job.ahead)
     const result = snapshotResultOf(outcome)
     draft.conclude(
       { type: "snapshot-ended", rollout: rollout.number, ...result },
@@ -153,13 +185,16 @@ export function snapshotResultOf(outcome: JobOutcome): Partial<SnapshotResult> {
   return result
 }
 
-function endTrial(draft: Draft, { number }: Rollout, outcome: JobOutcome): void {
+function endTrial(draft: Draft, { number }: Rollout, outcome: JobOutcome, ahead?: RegionName): void {
   const lacksMemory = outcome.kind === "failed" && outcome.lacksMemory
   const result: MigrationTrialResult =
     outcome.kind === "tried"
       ? outcome
       : { kind: "skipped", because: failureOf(outcome), ...(lacksMemory && { lacksMemory }) }
-  draft.conclude({ type: "migration-trial-ended", rollout: number, result }, describeTrial(result))
+  draft.conclude(
+    { type: "migration-trial-ended", rollout: number, result, ...(ahead && { ahead }) },
+    describeTrial(result),
+  )
 }
 
 function copyJobEffects(app: Application): readonly Effect[] {
@@ -176,12 +211,15 @@ function specOf(app: Application, region: Region, rollout: Rollout): JobSpec | u
   if (!job || !release || !command?.copy) return undefined
   const { id, server } = job
   const { maxSize, maxLock, snapshots: keep, keepFor } = command.copy
-  const instance = instanceSpec(release, region.name, job, { ...run, start: command.command })
+  const instance = instanceSpec(release, job.ahead ?? region.name, job, { ...run, start: command.command })
+  const there = job.ahead ? projectedTo(app, rollout, job.ahead) : rollout
   if (job.kind === "migration-trial")
     return {
       ...{ kind: job.kind, id, server, timeout: command.timeout, instance, maxSize, maxLock },
-      reference: referenceFor(app, rollout, job),
-      replay: replayFor(app, region, rollout, release),
+      reference: referenceFor(app, there, job),
+      // It uses generated data, so it would show nothing new about a later region.
+      replay: job.ahead ? undefined : replayFor(app, region, rollout, release),
+      ...(command.copy.bridge && { bridge: reliesOnBridges(app, there) ? "all" : "new" }),
     }
   const result = rollout.migrationTrial?.result
   return {
@@ -191,6 +229,18 @@ function specOf(app: Application, region: Region, rollout: Rollout): JobSpec | u
     ...(!hasShownChange(result) && { isUntried: true }),
     isFirst: !Object.values(app.releases).some(({ migratedIn }) => migratedIn?.includes(region.name)),
   }
+}
+
+/** Whether the serving release is older than a bridged migration, as it is after a rollback. */
+function reliesOnBridges({ rollouts, releases }: Application, { region, from = 0 }: Rollout): boolean {
+  const builtAt = (rollout: Rollout | undefined): number => releases[rollout?.release ?? ""]?.builtAt ?? 0
+  return Object.values(rollouts).some(
+    (one) =>
+      one.region === region &&
+      one.releaseCommand &&
+      bridgesOf(one).length > 0 &&
+      builtAt(one) > builtAt(rollouts[from]),
+  )
 }
 
 /** With a gap, the result is `unknown` also for a command that does nothing. */

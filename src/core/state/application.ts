@@ -21,7 +21,7 @@ import type { Duration, Instant } from "../model/time.ts"
 import type { Alert } from "./alerts.ts"
 import type { Exploration } from "./exploration.ts"
 import type { External } from "./external.ts"
-import type { KeptSnapshot, SnapshotRestore, UncertainRestore } from "./migration-trial.ts"
+import type { BridgeJob, KeptSnapshot, SnapshotRestore, UncertainRestore } from "./migration-trial.ts"
 import type { Rollout, TestRun } from "./rollout.ts"
 import type { ScheduleState } from "./schedules.ts"
 import type { RegionService } from "./services.ts"
@@ -126,6 +126,8 @@ export type ReleaseJob = {
   readonly rollout: RolloutNumber
   readonly server: ServerName
   readonly startedAt: Instant
+  /** It runs instead of the command, which has either not begun or ended. */
+  readonly bridging?: BridgeJob | undefined
 }
 
 export type Removed = {

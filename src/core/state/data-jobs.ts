@@ -4,14 +4,22 @@ import type { DataJob } from "./migration-trial.ts"
 import { activeIn } from "./places.ts"
 import type { Rollout } from "./rollout.ts"
 
+/** `ahead`: the later region whose data it copies. */
+export type CopyJob = DataJob & {
+  readonly kind: "migration-trial" | "snapshot"
+  readonly ahead?: RegionName | undefined
+}
+
 /** The job that is copying data for a queued rollout. */
 export function copyJobOf({
   phase,
   migrationTrial,
+  trialsAhead = {},
   snapshot,
-}: Rollout): (DataJob & { readonly kind: "migration-trial" | "snapshot" }) | undefined {
+}: Rollout): CopyJob | undefined {
   if (phase.name !== "queued") return undefined
-  if (migrationTrial?.job && !migrationTrial.result) return { ...migrationTrial.job, kind: "migration-trial" }
+  for (const [ahead, trial] of [[undefined, migrationTrial] as const, ...Object.entries(trialsAhead)])
+    if (trial?.job && !trial.result) return { ...trial.job, kind: "migration-trial", ...(ahead && { ahead }) }
   return snapshot && snapshot.endedAt === undefined ? { ...snapshot.job, kind: "snapshot" } : undefined
 }
 

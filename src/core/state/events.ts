@@ -29,7 +29,7 @@ import type {
 } from "../state/application.ts"
 import type { AlertEvent } from "./alerts.ts"
 import type { ExternalEvent } from "./external.ts"
-import type { SnapshotRestoreEvent } from "./migration-trial.ts"
+import type { MigrationStepEvent, SnapshotRestoreEvent } from "./migration-trial.ts"
 import type { QueuedCheckEvent } from "./queued-checks.ts"
 import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "./rollout.ts"
 import type { ScheduleFailure, ScheduleState } from "./schedules.ts"
@@ -68,6 +68,7 @@ export type Event =
   | SuspicionEvent
   | AlertEvent
   | QueuedCheckEvent
+  | MigrationStepEvent
   | SnapshotRestoreEvent
   | ServiceEvent
   | { readonly type: "app-added"; readonly source: Source }

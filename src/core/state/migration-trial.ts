@@ -11,6 +11,20 @@ export type MigrationTrial = {
   readonly result?: MigrationTrialResult | undefined
 }
 
+/**
+ * The time in which a region serves no request, because nothing may write during its migration. After a `cutover`
+ * only the new release starts, and after a `bridge` the previous one does too. It is `planned` until the region's
+ * scheduled commands have ended.
+ */
+export type Pause = { readonly purpose: "cutover" | "bridge"; readonly step: "planned" | "started" }
+
+/** The job that precedes or follows a release command. `failure` is that of the command. */
+export type BridgeJob = {
+  readonly id: JobId
+  readonly step: "before" | "after"
+  readonly failure?: string | undefined
+}
+
 /** A rollout's latest attempt to take a snapshot. It has ended with either `taken` or `failure`. */
 export type SnapshotAttempt = Pick<SnapshotResult, "taken" | "failure"> & {
   readonly job: DataJob
@@ -47,9 +61,19 @@ export type UncertainRestore = {
 /** `snapshots` is absent if the server did not report them. */
 type Reported = Omit<SnapshotResult, "snapshots"> & { readonly snapshots?: readonly Snapshot[] | undefined }
 
+/** `ahead`: the later region whose data is copied, instead of that of the rollout's own. */
+type Ahead = { readonly ahead?: RegionName | undefined }
+
+export type MigrationStepEvent = { readonly rollout: RolloutNumber } & (
+  | { readonly type: "pause-planned"; readonly purpose: Pause["purpose"] }
+  | { readonly type: "pause-started" }
+  | { readonly type: "bridge-started"; readonly bridging: BridgeJob }
+  | { readonly type: "bridge-ended"; readonly step: BridgeJob["step"]; readonly failure?: string | undefined }
+)
+
 export type MigrationTrialEvent = { readonly rollout: RolloutNumber } & (
-  | { readonly type: "migration-trial-started"; readonly job: DataJob }
-  | { readonly type: "migration-trial-ended"; readonly result: MigrationTrialResult }
+  | ({ readonly type: "migration-trial-started"; readonly job: DataJob } & Ahead)
+  | ({ readonly type: "migration-trial-ended"; readonly result: MigrationTrialResult } & Ahead)
   | { readonly type: "snapshot-started"; readonly job: DataJob; readonly attempt: number }
   | ({ readonly type: "snapshot-ended" } & Reported)
 )

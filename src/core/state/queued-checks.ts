@@ -1,4 +1,4 @@
-import type { RolloutNumber } from "../model/ids.ts"
+import type { RegionName, RolloutNumber } from "../model/ids.ts"
 import { type QueuedCheckName, queuedCheckNames } from "../model/queued-checks.ts"
 import type { ExplorationEvent } from "./exploration.ts"
 import type { MigrationTrial, MigrationTrialEvent, SnapshotAttempt } from "./migration-trial.ts"
@@ -8,6 +8,8 @@ export type QueuedCheckResults = {
   readonly migrationTrial?: MigrationTrial | undefined
   /** Its trials from before a restore replaced the data. */
   readonly discardedTrials?: readonly MigrationTrial[] | undefined
+  /** Its trials on the data of later regions, which hold until that data is migrated or restored. */
+  readonly trialsAhead?: Readonly<Record<RegionName, MigrationTrial>> | undefined
   readonly snapshot?: SnapshotAttempt | undefined
 }
 

@@ -5,6 +5,7 @@ import type { Migrations } from "../model/migrations.ts"
 import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
+import type { Pause } from "./migration-trial.ts"
 import type { QueuedCheckResults, QueueHalt } from "./queued-checks.ts"
 import type { Watched } from "./suspicion.ts"
 
@@ -24,6 +25,9 @@ type Deployment = Change &
           readonly endedAt?: Instant | undefined
         })
       | undefined
+    readonly pause?: Pause | undefined
+    /** Why the defaults of its bridges could not be set. */
+    readonly bridgeFailure?: string | undefined
     /** Its remaining steps were merged into one, because the baseline was failing. */
     readonly expedited?: true | undefined
     /** It serves only until a newer release can, and is not promoted to other regions. */

@@ -7,6 +7,7 @@ import type { Duration } from "../model/time.ts"
 import type { Instance, Region } from "../state/application.ts"
 import { isReplacingData } from "../state/data-jobs.ts"
 import { activeIn, stableIn, webInstances } from "../state/places.ts"
+import { type Rollout, underway } from "../state/rollout.ts"
 import { watchedIn } from "../watch/watch.ts"
 import { crashLoopOf, webSize } from "./crash-loops.ts"
 import { clause, type Description, type Situation } from "./description.ts"
@@ -48,12 +49,16 @@ export function outage(situation: Situation): Description | undefined {
   const down = downRegions(situation)
   const [first] = down
   if (!first) return undefined
+  const isPaused = ({ pause, hadTraffic, phase }: Rollout): boolean =>
+    pause?.step === "started" && underway(phase) !== undefined && (!hadTraffic || phase.name === "shifting")
   const replacing = down
     .flatMap((region) => activeIn(app, region) ?? [])
-    .find((rollout) => isRecreating(app, rollout))
+    .find((rollout) => isRecreating(app, rollout) || isPaused(rollout))
   if (replacing && down.length === 1)
     return {
-      sentence: `${replacing.region} is not serving while ${shortCommit(replacing.release)} replaces the previous release (strategy: recreate).`,
+      sentence: isPaused(replacing)
+        ? `${replacing.region} is paused for the migration of ${shortCommit(replacing.release)}.`
+        : `${replacing.region} is not serving while ${shortCommit(replacing.release)} replaces the previous release (strategy: recreate).`,
       action: `If it does not start, see immunity logs ${app.app}, or run: immunity rollback ${app.app}#${replacing.number}`,
       rollout: replacing.number,
       announcement: at - (replacing.startedAt ?? at) < expectedGap ? "none" : "total-outage",

@@ -116,6 +116,8 @@ function releaseCommandSentence(app: Application, rollout: Rollout): string | un
   const { release, region, releaseCommand } = rollout
   if (releaseCommand)
     return `${shortCommit(release)} is running its release command in ${region} (immunity logs ${releaseCommand.job}).`
+  if (rollout.pause)
+    return `${shortCommit(release)} is waiting for the ${rollout.pause.step === "planned" ? "scheduled commands" : "instances"} in ${region} to end, because nothing may write during its migration.`
   const other = app.releaseJob ? `, after that of rollout ${app.releaseJob.rollout}` : ""
   return `${shortCommit(release)} is waiting to run its release command in ${region}${other}.`
 }

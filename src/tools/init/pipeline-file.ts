@@ -45,9 +45,12 @@ export function pipelineFile(given: Described): string {
     ...section("release", [
       release !== undefined && "# Runs once per region, before instances start.",
       release !== undefined && `run: ${quoted(commandText(described, release))}${from(described, "release")}`,
-      release !== undefined &&
-        described.copiesData &&
-        "copy: true   # tries it on a copy of the data first, and keeps a snapshot from before each migration",
+      ...(release !== undefined && described.copiesData
+        ? [
+            "# Tries it on a copy of the data first, and keeps a snapshot from before each migration.",
+            "copy: { bridge: true }   # a new required column gets a default, so the previous release keeps working",
+          ]
+        : []),
       release !== undefined &&
         described.notCopiedBecause &&
         `# No copy: true, because ${described.notCopiedBecause}.`,

@@ -37,7 +37,7 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     expect(stdout).not.toMatch(/\.env/)
     expect(file).toMatchObject({
       services: { db: expect.stringMatching(/^postgresql:\d+$/) },
-      release: { run: "npm run migrate", copy: true },
+      release: { run: "npm run migrate", copy: { bridge: true } },
       regions: [{ name: "sandbox" }, { name: "production" }],
     })
   })

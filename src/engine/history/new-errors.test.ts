@@ -162,6 +162,16 @@ describe("nothing is announced", () => {
     expect(service.story).toEqual([])
   })
 
+  it("hours after a script's failures, when other refusals have displaced them from the record", () => {
+    const service = afterQuietRelease()
+    service.respond = () => thrown
+    service.use(3, [script], [save])
+    service.wait(60 * minute)
+    service.respond = () => ({ states: ["status:401"], isExplained: true })
+    service.use(35, team, [note], 3_000)
+    expect(service.story).toEqual([])
+  })
+
   it("during maintenance", () => {
     const service = afterQuietRelease()
     service.world.dispatch({ type: "start-maintenance", reason: "a new database" })
@@ -207,6 +217,16 @@ describe("a new exception beside failing requests is announced or decided within
     let requests = 0
     service.respond = (commit) => (++requests % 5 === 0 && commit === "b2" ? thrown : 200)
     expect(failuresUntilNews(service, note, users)).toBeLessThanOrEqual(10)
+  })
+
+  it("and is in the status from the second failure on", () => {
+    const service = afterQuietRelease()
+    service.respond = () => thrown
+    service.use(1, [1, 2], ["GET /reports"], 10_000)
+    expect([service.story, service.status]).toEqual([
+      [],
+      expect.stringMatching(/^Degraded.*2 failed requests/),
+    ])
   })
 
   it.each(["GET /reports", unnamedEndpoint])("at %s, which the record lacks", (endpoint) => {

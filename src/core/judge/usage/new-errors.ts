@@ -1,7 +1,7 @@
 import { sumOf } from "../../model/counts.ts"
 import { countOfNoun, listOf } from "../../model/format-numbers.ts"
 import { thresholds } from "../../model/thresholds.ts"
-import type { Instant } from "../../model/time.ts"
+import type { Duration, Instant } from "../../model/time.ts"
 import type { ErrorWatch, NewError } from "../../model/usage.ts"
 import { isAccepted } from "../../responses/accepted.ts"
 import { differInOneWord, errorKindOf } from "./error-kinds.ts"
@@ -10,7 +10,7 @@ import { follows, type Mishap, type Reading, timesPerError, type UsageRecord } f
 export type NewErrors = {
   /** Those that have to be announced now. */
   readonly due: readonly NewError[]
-  /** Those that are due or have been announced, and have not stopped. */
+  /** Those that the status shows. */
   readonly current: readonly NewError[]
 }
 
@@ -25,7 +25,13 @@ type Occurrences = {
   readonly failures: readonly Mishap[]
 }
 
+/** `shown`: requests fail beside it, so the status does not wait for its announcement. */
+type Urgency = "due" | "shown" | "none"
+
 const { newErrors: limits } = thresholds
+
+/** The requests that explain an older error may have left the record. */
+const mishapsLast: Duration = 10 * 60_000
 
 const maxAnnouncements = 3
 const maxListed = 10
@@ -41,12 +47,12 @@ export function newErrorsIn(record: UsageRecord, watch: ErrorWatch, now: Instant
     .filter(({ readings }) => readings.some(({ at }) => now - at < limits.shownFor))
     .sort((a, b) => b.failures.length - a.failures.length || Number(b.isCrash) - Number(a.isCrash))
   const unannounced = all.filter((one) => !isAnnounced(one))
-  const due = unannounced.filter((one) => isDue(one, record, watch, now))
+  const { due = [], shown = [] } = Object.groupBy(unannounced, (one) => urgencyOf(one, record, watch, now))
   // One fault often logs several lines, which must not be announced one by one.
   const announcing = unannounced.filter(
     (one) => due.includes(one) || due.some((other) => accompanies(one, other)),
   )
-  const current = all.filter((one) => announcing.includes(one) || isAnnounced(one))
+  const current = all.filter((one) => announcing.includes(one) || shown.includes(one) || isAnnounced(one))
   return {
     due: watch.announcements.length < maxAnnouncements ? announcing.slice(0, maxListed).map(describe) : [],
     current: current.slice(0, maxListed).map(describe),
@@ -82,16 +88,16 @@ function newKindsIn({ errors, logsReadSince }: UsageRecord, watch: ErrorWatch): 
 /** Leaves out the readings up to `start`, and those that a client's own mistakes explain. */
 function since(start: Instant, kind: Occurrences, { mishaps = [] }: UsageRecord): Occurrences {
   const later = kind.readings.filter(({ at }) => at > start)
-  if (kind.process !== undefined || kind.isCrash) return { ...kind, readings: later }
+  if (!followsRequests(kind)) return { ...kind, readings: later }
   const isFollowed = (mishap: Mishap): boolean => kind.readings.some((reading) => follows(reading, mishap))
   const failures = mishaps.filter(
     (mishap) => !mishap.isOwnMistake && later.some((reading) => follows(reading, mishap)),
   )
-  // A client that misbehaves all the time is beside every error, but causes only one that follows most of its requests.
+  // Frequent mistakes are beside every error, but cause only one that follows most of them.
   const causes = [
     ...Map.groupBy(
       mishaps.filter(({ isOwnMistake }) => isOwnMistake),
-      ({ client, endpoint }) => `${client} ${endpoint}`,
+      ({ endpoint }) => endpoint,
     ).values(),
   ].flatMap((own) => (own.filter(isFollowed).length >= 0.75 * own.length ? own : []))
   const isExplained = (reading: Reading): boolean =>
@@ -101,20 +107,25 @@ function since(start: Instant, kind: Occurrences, { mishaps = [] }: UsageRecord)
 }
 
 /** An error waits for a moment, in which it may turn out to belong to an incident that is reported anyway. */
-function isDue(kind: Occurrences, record: UsageRecord, watch: ErrorWatch, now: Instant): boolean {
+function urgencyOf(kind: Occurrences, record: UsageRecord, watch: ErrorWatch, now: Instant): Urgency {
   const isTransient = !kind.isCrash && errorKindOf(kind.signature) === "transient"
   const { incident, recoveredAt, clearedAt } = watch
   const { readings, failures } = since(Math.max(recoveredAt, isTransient ? clearedAt : 0), kind, record)
   const isShared = (record.mishaps ?? []).some(
     ({ pool, at, isOwnMistake }) => pool === watch.previous && !isOwnMistake && at > (failures[0]?.at ?? now),
   )
-  if (incident === "reported") return false
-  if (!isTransient && !isShared && failures.length >= limits.failures) return true
-  const needed = isTransient || failures.length > 0 ? thresholds.evidence.intervals : 1
+  if (incident === "reported") return "none"
+  if (!isTransient && !isShared && failures.length >= limits.failures) return "due"
+  // A single failure may be the fault of its request.
+  const needed = isTransient ? thresholds.evidence.intervals : failures.length > 0 ? 2 : 1
   const enoughAt = (failures.length >= needed ? failures : readings)[needed - 1]?.at
-  const wait = isTransient ? limits.transientWait : limits.wait
-  return incident === undefined && enoughAt !== undefined && now - enoughAt >= wait
+  const isStale = followsRequests(kind) && readings.every(({ at }) => now - at > mishapsLast)
+  if (incident !== undefined || enoughAt === undefined || isStale) return "none"
+  if (now - enoughAt >= (isTransient ? limits.transientWait : limits.wait)) return "due"
+  return !isTransient && failures.length > 0 ? "shown" : "none"
 }
+
+const followsRequests = ({ process, isCrash }: Occurrences): boolean => process === undefined && !isCrash
 
 const accompanies = (one: Occurrences, other: Occurrences): boolean =>
   one.process === other.process &&

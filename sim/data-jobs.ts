@@ -1,4 +1,5 @@
 import { migrationFinding } from "../src/core/migration/effects-on-data.ts"
+import type { Bridge } from "../src/core/model/bridge.ts"
 import type {
   MigrationFinding,
   MigrationRule,
@@ -69,7 +70,12 @@ export class DataJobs {
   /** Undefined for builds and tests. */
   begin(job: JobSpec): Work | undefined {
     if (job.kind === "build" || job.kind === "test" || job.kind === "verify-backup") return undefined
-    if (job.kind === "bridge") return { forMs: 500, end: () => ({ kind: "passed" }) }
+    if (job.kind === "bridge") {
+      const outcome = this.#world.chance.chance(`bridge:${job.id}`, 0.1)
+        ? failed
+        : ({ kind: "passed" } as const)
+      return { forMs: 500, end: () => outcome }
+    }
     if (job.kind === "task") return this.#task(job)
     const fate = this.#nextFate(job)
     const usual = this.#world.chance.between(`job:${job.id}`, 2_000, 15_000)
@@ -116,7 +122,13 @@ export class DataJobs {
         const { region, release } = job.instance
         if (this.#world.databases.isEmpty(region))
           return { kind: "failed", because: "the database has no tables yet" }
-        return { kind: "tried", ...tried(this.#world.databases.pending(region, release), fate === "partial") }
+        const pending = this.#world.databases.pending(region, release)
+        const bridges = job.bridge ? pending.flatMap((one) => bridgeOf(one) ?? []) : []
+        return {
+          kind: "tried",
+          ...tried(pending, fate === "partial"),
+          ...(bridges.length > 0 && { bridges }),
+        }
       }
       case "snapshot":
         return this.#withSnapshots(this.#takeSnapshot(job, fate))
@@ -188,6 +200,13 @@ const explored = (isFaulty: boolean): JobOutcome => ({
 export function findingOf({ commit, kind }: NumberedMigration): MigrationFinding | undefined {
   const rule = ruleOf[kind]
   return rule && migrationFinding(rule, `t${commit}`, `is ${kind}`)
+}
+
+/** Two of three compatible migrations add a required column, one of them as in PostgreSQL and one as in SQLite. */
+function bridgeOf({ commit, kind }: NumberedMigration): Bridge | undefined {
+  if (kind !== "compatible" || commit % 3 === 0) return undefined
+  const schema = commit % 3 === 1 && { schema: "public" }
+  return { ...schema, database: databases[0].name, table: `t${commit}`, column: "done", value: "0" }
 }
 
 /** `hasGap`: only the schema was tried, which shows nothing that depends on rows. */

@@ -94,7 +94,7 @@ if (options.learn) {
   )
 }
 
-/** I1 to I51 and L1 to L7 of docs/internals/simulation.md. */
+/** I1 to I52 and L1 to L7 of docs/internals/simulation.md. */
 const promises = [
   ...Array.from({ length: 51 }, (_, i) => `I${i + 1}`),
   ...Array.from({ length: 7 }, (_, i) => `L${i + 1}`),

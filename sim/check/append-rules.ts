@@ -1,5 +1,6 @@
 import { groupOf, outgoing } from "../../src/core/instances/groups.ts"
 import { lastWeight } from "../../src/core/instances/schedule.ts"
+import { needsPause } from "../../src/core/model/bridge.ts"
 import { commitOf, noConfiguration, sameValues } from "../../src/core/model/configuration.ts"
 import { isIrreversible } from "../../src/core/releases/data-barrier.ts"
 import { isReplacingData } from "../../src/core/state/data-jobs.ts"
@@ -290,6 +291,13 @@ export class AppendRules {
         if (instance.process || region.policy.strategy === "recreate" || has("scaled")) return
         // I47 checks that a restore stops nothing too early.
         if (isReplacingData(state, region.name)) return
+        // I52 checks the other direction: that a migration which needs a pause gets one.
+        const active = state.rollouts[region.active ?? 0]
+        const result = active?.migrationTrial?.result
+        const mayPause =
+          result?.kind === "tried" &&
+          (result.compatibility === "incompatible" || result.bridges?.some(needsPause))
+        if (mayPause && active?.pause?.step === "started") return
         // An instance that ended on a lost server may be retired.
         if (state.left?.[instance.server]?.lost !== undefined && this.#gone(event.instance)) return
         const others = Object.values(region.instances).filter(

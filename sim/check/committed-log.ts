@@ -14,7 +14,8 @@ export type RolloutHistory = {
   started: boolean
   approved: boolean
   ended: boolean
-  /** A newer rollout replaced it before its start, or a blocker interrupted a recreate. */
+  paused?: true
+  /** A newer rollout replaced it before its start, or a blocker interrupted a recreate or a pause. */
   superseded: boolean
   /** It gave way to a newer release after its start, or to a hotfix, without a verdict. */
   yielded: boolean
@@ -149,6 +150,9 @@ export class CommittedLog {
       case "gate-approved":
         past.approved = true
         return
+      case "pause-planned":
+        past.paused = true
+        return
       case "rollout-started":
         past.started = true
         return
@@ -179,7 +183,8 @@ export class CommittedLog {
       case "abort-started":
         past.ended = false
         past.yielded = event.then === "cancelled"
-        past.superseded ||= event.repeatable === true && past.queued.strategy === "recreate"
+        past.superseded ||=
+          event.repeatable === true && (past.queued.strategy === "recreate" || past.paused === true)
         if (this.stable.get(`${app}/${past.region}`) === rollout)
           this.stable.set(`${app}/${past.region}`, event.to)
         return

@@ -17,6 +17,8 @@ export class MigrationRules {
   readonly #reported = new Set<string>()
   /** By commit, the findings of its latest exploration that reached the journal. */
   readonly #explored = new Map<string, readonly string[]>()
+  /** The regions and releases whose latest own trial has reached the journal with a result. */
+  readonly #reportedTrials = new Set<string>()
   readonly #hotfixes = new Set<string>()
 
   constructor(world: World, findings: Findings) {
@@ -36,6 +38,10 @@ export class MigrationRules {
       if (event.type === "migration-trial-ended" && event.result.kind === "tried")
         for (const { entry } of event.result.findings)
           this.#reported.add(`${event.ahead ?? log.past(app, event.rollout)?.region} ${entry}`)
+      if (event.type === "migration-trial-ended" && !event.ahead) {
+        const { region, release } = log.past(app, event.rollout) ?? {}
+        this.#reportedTrials[event.result.kind === "tried" ? "add" : "delete"](`${region} ${release}`)
+      }
       if (event.type === "exploration-ended" && event.result.kind === "explored")
         this.#explored.set(
           commitOf(event.release),
@@ -52,6 +58,30 @@ export class MigrationRules {
         ? (this.#openFinding(instance) ?? this.#missingProtection(instance))
         : undefined)
     if (problem) this.#findings.violated("I45", `${id} runs although ${problem}`)
+    this.#requirePause(id, instance)
+  }
+
+  /** I52. A configuration change never pauses its region. */
+  #requirePause(id: string, { region, release }: InstanceSpec): void {
+    const { databases, dataJobs, server } = this.#world
+    const { outcome } =
+      dataJobs.ended.findLast(
+        ({ job }) =>
+          job.kind === "migration-trial" &&
+          job.instance.release === release &&
+          job.instance.region === region,
+      ) ?? {}
+    const needsPause =
+      outcome?.kind === "tried" &&
+      databases.pending(region, release).length > 0 &&
+      (outcome.bridges?.some(({ schema }) => schema === undefined) ||
+        outcome.findings.some(({ rule, entry }) => rule === "breaks" && this.#isAccepted(entry, release)))
+    const writer = [...server.instances.values()].find(
+      ({ spec, stopped }) =>
+        !stopped && spec.region === region && commitOf(spec.release) !== commitOf(release),
+    )
+    if (needsPause && writer && this.#reportedTrials.has(`${region} ${release}`))
+      this.#findings.violated("I52", `${id} runs beside ${writer.spec.id}`)
   }
 
   instanceStarted(instance: InstanceSpec): void {

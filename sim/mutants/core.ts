@@ -153,7 +153,7 @@ export const coreMutants: readonly Mutant[] = [
       },
     ],
     "a lock does not stop a raise": [
-      'if (!step || blockerOf(draft, "advance", rollout)) return',
+      'if (!step || (blockerOf(draft, "advance", rollout) && !hasCutOver(draft.state, rollout))) return',
       "if (!step) return",
     ],
     "tests are not waited for": [

@@ -55,7 +55,7 @@ import type {
   Wanted,
 } from "./state/effects.ts"
 import { baselineRouteOf, poolName, previewName, routeName } from "./state/input.ts"
-import { isRestartingAfterPause, longestGap } from "./state/pause.ts"
+import { isPausing, isRestartingAfterPause, longestGap } from "./state/pause.ts"
 import { activeIn, groupsIn, placesOf, webInstances } from "./state/places.ts"
 import { typeOf, web } from "./state/process-types.ts"
 import { servingRollout } from "./state/region-addresses.ts"
@@ -329,6 +329,7 @@ function rehearsalOf(rollout: Rollout): Pick<RouteSpec, "remembersRequests" | "r
   return { remembersRequests: true, ...(isDue && { reportsRequests: true }) }
 }
 
+const streamsInPause = 1_000
 /** A longer warm-up also needs time with the full traffic. */
 const longestSlowStart = 30_000
 
@@ -345,7 +346,8 @@ function handoverOf(
   const warmup =
     latest.purpose === "restore" || isLeaving(latest) ? 0 : (regionPolicy(latest).compare?.warmup ?? 0)
   return {
-    drainStreams: latest.policy.run.drain,
+    // One open tab would otherwise keep everybody's requests waiting for the whole drain time.
+    drainStreams: isPausing(app, latest) && !latest.hadTraffic ? streamsInPause : latest.policy.run.drain,
     ...(hasGap ? { waitForPool: longestGap } : {}),
     ...(warmup > 0 ? { slowStart: Math.min(warmup, longestSlowStart) } : {}),
   }

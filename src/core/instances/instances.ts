@@ -3,6 +3,7 @@ import type { InstanceId } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import type { Group, Instance, Region } from "../state/application.ts"
 import { isReplacingData, isStopped } from "../state/data-jobs.ts"
+import { isPausing } from "../state/pause.ts"
 import { groupsIn, originalOf, poolsIn, runningIn } from "../state/places.ts"
 import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
 import { cannotStart, isBackingOff } from "../state/restarts.ts"
@@ -57,10 +58,9 @@ function keepGroup(draft: Draft, name: Region["name"], rollout: Rollout, type: s
 function whyUnneeded({ state }: Draft, rollout: Rollout): string {
   if (isReplacingData(state, rollout.region)) return "a snapshot is being restored"
   if (isStopped(state, rollout.region)) return "an operator stopped the region"
-  const isPaused = state.regions.some(
-    ({ name, active = 0 }) => name === rollout.region && state.rollouts[active]?.pause,
-  )
-  if (isPaused && !isShutDown(rollout)) return "nothing may write during the migration"
+  const active = state.rollouts[state.regions.find(({ name }) => name === rollout.region)?.active ?? 0]
+  if (active && active !== rollout && isPausing(state, active))
+    return "nothing may write during the migration"
   return isShutDown(rollout)
     ? "an experiment tests whether the region recovers without it"
     : "another instance takes over its work"

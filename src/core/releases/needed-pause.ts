@@ -4,7 +4,7 @@ import { formatDuration } from "../model/durations.ts"
 import type { MigrationFinding, MigrationTrialResult } from "../model/migration-trial.ts"
 import { defaultRouter, featuresOf } from "../model/routers.ts"
 import type { Duration } from "../model/time.ts"
-import type { Application } from "../state/application.ts"
+import type { Application, Region } from "../state/application.ts"
 import type { Pause } from "../state/migration-trial.ts"
 import { longestGap } from "../state/pause.ts"
 import { keepsCommit, webInstances } from "../state/places.ts"
@@ -27,10 +27,7 @@ export function neededPause(
 ): NeededPause | undefined {
   const region = app.regions.find(({ name }) => name === rollout.region)
   if (result?.kind !== "tried" || region?.stable === undefined || keepsCommit(app, rollout)) return undefined
-  const startTimes = webInstances(region).map(
-    ({ requestedAt, readyAt = requestedAt }) => readyAt - requestedAt,
-  )
-  const expected = Math.ceil(((result.duration ?? 0) + Math.max(0, ...startTimes) + overhead) / 1_000) * 1_000
+  const expected = Math.ceil(((result.duration ?? 0) + startTimeIn(region) + overhead) / 1_000) * 1_000
   const isDeclared = isDeclaredIrreversible(app, rollout)
   // A contract step promises that the serving release does not use what it removes, which only a replay refutes.
   const isContract = Boolean(rollout.migrations?.contract.length) && !isDeclared
@@ -42,30 +39,37 @@ export function neededPause(
     result.compatibility === "unknown" &&
     result.changes.length > 0 &&
     !obstacleTo(rollout, expected)
-  // A commit must not escape pinned steps by declaring a cutover itself.
-  const accepted = app.releases[rollout.release]?.accepted ?? []
-  const isAllowed =
-    rollout.policy.releaseCommand?.copy?.cutover !== false &&
-    (!regionPolicy(rollout).pinnedSteps ||
-      !isSelfAccepted(rollout, isDeclared) ||
-      breaking.some(({ entry }) => accepted.includes(entry)))
-  if (isAllowed && (breaking.length > 0 || mayBreak)) return { purpose: "cutover", expected }
+  if ((breaking.length > 0 || mayBreak) && mayCutOver(app, rollout, breaking))
+    return { purpose: "cutover", expected }
   return result.bridges?.some(needsPause) ? { purpose: "bridge", expected } : undefined
 }
 
-function isSelfAccepted({ policy }: Rollout, isDeclared: boolean): boolean {
-  const { pinned, accept = [] } = policy.releaseCommand?.copy ?? {}
-  return !pinned && (isDeclared || accept.length > 0)
+/** The quickest start counts, because a slower one only shows that the server was busy at the time. */
+function startTimeIn(region: Region): Duration {
+  const times = webInstances(region).flatMap(({ requestedAt, readyAt }) =>
+    readyAt === undefined ? [] : readyAt - requestedAt,
+  )
+  return times.length > 0 ? Math.min(...times) : 0
 }
 
-/** Continues "would pause production for about 40s, and". */
+/** A commit must not escape pinned steps by accepting its own findings, so there it takes an operator. */
+function mayCutOver(app: Application, rollout: Rollout, breaking: readonly MigrationFinding[]): boolean {
+  const { cutover, pinned, accept = [] } = rollout.policy.releaseCommand?.copy ?? {}
+  const isDeclared = ({ entry }: MigrationFinding): boolean =>
+    !pinned && (accept.includes(entry) || isDeclaredIrreversible(app, rollout))
+  const accepted = app.releases[rollout.release]?.accepted ?? []
+  const needsOperator = breaking.some((one) => !isDeclared(one) || accepted.includes(one.entry))
+  return cutover !== false && (needsOperator || !regionPolicy(rollout).pinnedSteps)
+}
+
+/** Continues "would pause production for about 40s for a cutover, and". */
 function obstacleTo(rollout: Rollout, expected: Duration): string | undefined {
   const { router = defaultRouter, run } = rollout.policy
   if (!regionPolicy(rollout).production || run.health.runs) return undefined
   if (!featuresOf(router).handover)
     return `requests would fail meanwhile, because the router ${router} cannot hold them`
   if (expected <= longestUnattended) return undefined
-  return `a request ${expected < longestGap ? "fails if it has" : "would fail once it has"} waited for ${formatDuration(longestGap)}`
+  return `requests ${expected < longestGap ? "may" : "would"} fail, because they can wait for only ${formatDuration(longestGap)}`
 }
 
 /** The finding of a pause that users' requests may not survive. */
@@ -77,7 +81,8 @@ export function pauseFindings(
   const pause = rollout.phase.name === "queued" ? neededPause(app, rollout, result) : undefined
   const obstacle = pause && obstacleTo(rollout, pause.expected)
   if (!obstacle) return []
-  const because = `would pause ${rollout.region} for about ${formatDuration(pause.expected)}, and ${obstacle}`
+  const purpose = pause.purpose === "bridge" ? "to bridge a required column in SQLite" : "for a cutover"
+  const because = `would pause ${rollout.region} for about ${formatDuration(pause.expected)} ${purpose}, and ${obstacle}`
   const edit =
     pause.purpose === "bridge"
       ? "Give the new column a default in the migration itself, as with db_default= in Django, or accept the pause at a quiet time."

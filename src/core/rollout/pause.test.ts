@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest"
 import { releaseCommandPolicy } from "../../config/release-command.ts"
+import { papiPolicy } from "../../testing/core-world.ts"
 import type { Bridge } from "../model/bridge.ts"
 import type { Policy } from "../model/policy.ts"
 import type { JobOutcome } from "../state/input.ts"
@@ -45,8 +46,10 @@ describe("a cutover", () => {
   })
 
   it("holds requests, migrates while nothing runs, and switches everything", () => {
-    const { world, running, isMigrating, migrate, weights, live, status, notices } = accepted()
+    const run = { ...papiPolicy().run, drain: 20_000 }
+    const { world, running, isMigrating, migrate, weights, live, status, notices } = accepted({ run })
     expect([running(), isMigrating(), world.routes()[0]?.waitForPool]).toEqual([[], true, 60_000])
+    expect(world.routes()[0]?.drainStreams).toBe(1_000)
     expect(status().sentence).toContain("prod is paused for the migration of b200000")
     migrate()
     expect([live(), running(), weights(), world.region("prod")?.kept]).toEqual(["b2", ["b2"], [1], []])
@@ -104,12 +107,7 @@ describe("a cutover", () => {
   })
 
   it.each([
-    [
-      "takes too long",
-      breaking(90_000),
-      {},
-      "about 1m 35s, and a request would fail once it has waited for 1m",
-    ],
+    ["takes too long", breaking(90_000), {}, "about 1m 35s for a cutover, and requests would fail"],
     ["cannot be held", breaking(), { router: "haproxy" }, "the router haproxy cannot hold them"],
   ])("needs a second acceptance if it %s", (_, outcome, more, text) => {
     const { accept, status, save, isMigrating } = story(outcome, more)

@@ -1,3 +1,4 @@
+import { globSync, readFileSync } from "node:fs"
 import type { Entry, Menu } from "./menu.ts"
 
 const projects = (names: readonly string[], about: string, ...needs: readonly string[]): Entry => ({
@@ -11,9 +12,19 @@ const folder = (name: string, about: string, ...needs: readonly string[]): Menu 
   [name]: projects([name], about, ...needs),
 })
 
+/** The files of which `extended` runs only a sample. */
+const sweeps = globSync("{src,sim,test}/**/*.{slow,browser,system}.test.ts").filter((file) =>
+  readFileSync(file, "utf8").includes('support/sweep.ts"'),
+)
+
 /** Everything that checks the product and is not a part of `npm test`. */
 export const suites: Menu = {
   extended: projects(["slow", "browser", "system"], "The slow, browser and system tests", "tests"),
+  sweeps: {
+    about: "Every case of the tests of which extended runs a sample",
+    needs: ["tests"],
+    run: ["scripts/test.ts", "--cases=all", ...sweeps],
+  },
   ...folder(
     "install",
     "The demo and compare, installed from a tarball and from git without root",

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { describe, expect, it } from "vitest"
+import { isFullSweep, itInFullSweep } from "../test/support/sweep.ts"
 import { ListedFaults } from "./faults.ts"
 import { generate } from "./generate.ts"
 import { run } from "./run.ts"
@@ -10,22 +11,32 @@ import type { Reproduction } from "./shrink.ts"
 import { simulate } from "./simulate.ts"
 import { situations } from "./situations.ts"
 
+const [seeds, historySeeds] = isFullSweep ? [300, 10] : [75, 4]
+
 describe("the simulation", () => {
-  it("breaks no promise in 300 seeds full of faults", async () => {
-    const found = await simulate("--seeds", "300", "--from", "1")
-    expect(found).toMatchObject({ seeds: 300, violations: 0 })
-    expect(found.faults).toBeGreaterThan(3_000)
+  it(`breaks no promise in ${seeds} seeds full of faults`, async () => {
+    const found = await simulate("--seeds", String(seeds), "--from", "1")
+    expect(found).toMatchObject({ seeds, violations: 0 })
+    expect(found.faults).toBeGreaterThan(10 * seeds)
   })
 
-  it("breaks no promise in 10 seeds with shared harm, late faults and outages", async () => {
-    expect(await simulate("--history", "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
+  it(`breaks no promise in ${historySeeds} seeds with shared harm, late faults and outages`, async () => {
+    const found = await simulate("--history", "--seeds", String(historySeeds))
+    expect(found).toMatchObject({ seeds: historySeeds, violations: 0 })
   })
 
-  it("reaches every situation, and violates no invariant, in 50 seeds with the file that init writes", async () => {
-    const { reached = {}, violations } = await simulate("--defaults", "--seeds", "50")
-    expect(violations).toBe(0)
-    expect(situations.filter((situation) => !reached[situation])).toEqual([])
+  it("violates no invariant in 10 seeds with the file that init writes", async () => {
+    expect(await simulate("--defaults", "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
   })
+
+  itInFullSweep(
+    "reaches every situation, and violates no invariant, in 50 seeds with the file that init writes",
+    async () => {
+      const { reached = {}, violations } = await simulate("--defaults", "--seeds", "50")
+      expect(violations).toBe(0)
+      expect(situations.filter((situation) => !reached[situation])).toEqual([])
+    },
+  )
 
   it.each(readdirSync("sim/corpus"))("breaks no promise any more in the story of %s", async (story) => {
     const { scenario, faults }: Reproduction = JSON.parse(readFileSync(join("sim/corpus", story), "utf8"))

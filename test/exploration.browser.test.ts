@@ -10,6 +10,7 @@ import type { Digest } from "../src/core/model/ids.ts"
 import { explore } from "../src/preflight/exploration/explore.ts"
 import { sharedFolder } from "../src/testing/folders.ts"
 import { noBrowser } from "./support/browser.ts"
+import { sampled } from "./support/sweep.ts"
 
 const dir = sharedFolder()
 let digest: Digest
@@ -73,15 +74,23 @@ describe.skipIf(noBrowser)("an exploration", () => {
     expect(progress).not.toContain("Exploring the previous release")
   })
 
-  it.each([
-    [
-      "script,dead-button,escaped,exposed",
-      ["script /", "button /", "altered /notes/new", "exposed /notes/:id"],
-    ],
-    ["unsaved-field,unsaved-number,no-form", ["unsaved /notes/new", "unsaved /notes/:id", "form /settings"]],
-    ["500", ["request /settings"]],
-    ["lockout", ["sign-in /login"]],
-  ])("finds the faults %s", async (variant, expected) => {
+  it.each(
+    sampled(
+      [
+        [
+          "script,dead-button,escaped,exposed",
+          ["script /", "button /", "altered /notes/new", "exposed /notes/:id"],
+        ],
+        [
+          "unsaved-field,unsaved-number,no-form",
+          ["unsaved /notes/new", "unsaved /notes/:id", "form /settings"],
+        ],
+        ["500", ["request /settings"]],
+        ["lockout", ["sign-in /login"]],
+      ] as const,
+      (_, index) => index < 2,
+    ),
+  )("finds the faults %s", async (variant, expected) => {
     const { entries } = await compare(variant)
     expect(entries).toEqual(
       expect.arrayContaining(

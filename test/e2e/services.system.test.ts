@@ -9,6 +9,7 @@ import { Cluster, git } from "../support/cluster.ts"
 import { realEngine } from "../support/engine.ts"
 import { commandLineOf, stopAtFirstFailure } from "../support/for-tests.ts"
 import { suiteOption } from "../support/suite-options.ts"
+import { sampled } from "../support/sweep.ts"
 
 // Flags: --releases 2, the number of releases as containers.
 
@@ -48,7 +49,7 @@ async function buildImages(): Promise<void> {
 
 const wait = { timeout: 3 * slowMinute }
 
-describe.skipIf(!engine).for([
+const kinds = [
   { kind: "processes", releases: 20, start: "start: node server.js", more: "" },
   {
     kind: "containers",
@@ -56,7 +57,9 @@ describe.skipIf(!engine).for([
     start: "build: { dockerfile: Dockerfile }",
     more: ", memo: { image: memcached:1, port: 11211 }",
   },
-])(
+]
+
+describe.skipIf(!engine).for(sampled(kinds, ({ kind }) => kind === "containers"))(
   "the services of $kind under steady writes",
   { timeout: 15 * slowMinute },
   ({ kind, releases, start, more }) => {

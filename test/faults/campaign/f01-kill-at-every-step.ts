@@ -34,18 +34,19 @@ export async function killAtEveryStep(
   findings: Findings,
   scale: Scale,
   passes: { readonly appends: number; readonly commands: number },
+  commandsEveryMs = 15_000,
 ): Promise<void> {
   const kills: number[] = []
   const steps: number[] = []
   for (let pass = 0; pass < passes.appends; pass++) {
     scale.log(`F1 pass ${pass + 1} of ${passes.appends}: around every append`)
-    await onePass(findings, scale, aroundAppends, kills, steps)
+    await onePass(findings, scale, aroundAppends, kills, steps, commandsEveryMs)
     scale.log(`F1 so far: ${soFar(findings, kills)}`)
   }
   const before = kills.length
   for (let pass = 0; pass < passes.commands; pass++) {
     scale.log(`F1 pass ${pass + 1} of ${passes.commands}: around every order to the agent`)
-    await onePass(findings, scale, aroundCommands, kills, [])
+    await onePass(findings, scale, aroundCommands, kills, [], commandsEveryMs)
     scale.log(`F1 so far: ${soFar(findings, kills)}`)
   }
   const killsAtCommands = kills.slice(before).reduce((sum, one) => sum + one, 0)
@@ -62,12 +63,13 @@ async function onePass(
   failpoint: (start: number) => string | undefined,
   kills: number[],
   steps: number[],
+  commandsEveryMs: number,
 ): Promise<void> {
   await withTestbed(findings, scale, {}, async (testbed) => {
     const { cluster } = testbed
     // Each command of this client also ends a process at its append; more of them would leave no progress to the
     // rollout.
-    await testbed.begin({ commandsEveryMs: 15_000 })
+    await testbed.begin({ commandsEveryMs })
     const before = await cluster.app()
     const first = cluster.plane.starts
     cluster.serve((start) => failpoint(start - first))

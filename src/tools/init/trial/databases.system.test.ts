@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest"
+import { itInFullSweep, sampled } from "../../../../test/support/sweep.ts"
 import { pathOf } from "../../../services/programs.ts"
 import { canIsolate, init, server } from "./trial.fixture.ts"
 
@@ -42,23 +43,28 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     })
   })
 
-  it("gets the variables of the driver if its code names none", async () => {
+  itInFullSweep("gets the variables of the driver if its code names none", async () => {
     const { stdout } = await init({ ...shop('"-X"', { migrate: "node up.js" }), ...migrated })
     expect(stdout).toMatch(/This file works.*Immunity sets PGHOST, PGPORT/s)
   })
 
-  it("turns TLS off for a driver that requires it by default", async () => {
+  itInFullSweep("turns TLS off for a driver that requires it by default", async () => {
     const address = '(process.env["PGSSL" + "MODE"] = "require", process.env.DATABASE_URL)'
     const { stdout, file } = await init({ ...shop(address, { migrate: "node up.js" }), ...migrated })
     expect(stdout).toContain("This file works:")
     expect(file.services.db.variables.DATABASE_URL).toMatch(/^.\{url\}\?sslmode=disable$/)
   })
 
-  it.for([
-    ["of --no-services", "", ["--no-services"]],
-    ["the application insists on TLS", '.split("?")[0] + "?sslmode=require"', []],
-    ["the application did not sign in", ' + "?password=mine"', []],
-  ] as const)("gets an external database because %s", async ([because, change, args]) => {
+  it.for(
+    sampled(
+      [
+        ["of --no-services", "", ["--no-services"]],
+        ["the application insists on TLS", '.split("?")[0] + "?sslmode=require"', []],
+        ["the application did not sign in", ' + "?password=mine"', []],
+      ] as const,
+      (_, index) => index === 1,
+    ),
+  )("gets an external database because %s", async ([because, change, args]) => {
     const files = shop(`process.env.DATABASE_URL${change}`, { migrate: "node up.js" })
     const { stdout, file } = await init({ ...files, ...migrated }, { args })
     expect(stdout).toMatch(
@@ -67,7 +73,7 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     expect(file.services).toBeUndefined()
   })
 
-  it("has no sandbox if its code fixes the address, and gets its database", async () => {
+  itInFullSweep("has no sandbox if its code fixes the address, and gets its database", async () => {
     const { stdout, file } = await init({
       ...shop('"postgres://owner@127.0.0.1/shop"', { migrate: "node up.js" }),
       ...migrated,
@@ -86,7 +92,7 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     expect(stdout).toContain("does not work yet: it runs, but nothing has created its tables")
   })
 
-  it("does not work with a migration that the second release would fail on", async () => {
+  itInFullSweep("does not work with a migration that the second release would fail on", async () => {
     const files = shop("process.env.DATABASE_URL", { migrate: "node up.js" })
     const { stdout } = await init({ ...files, ...migration("create table orders ()") })
     expect(stdout).toMatch(/does not work yet: .*fails the second time/)

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest"
+import { itInFullSweep } from "../../../../test/support/sweep.ts"
 import { init, server, start } from "./trial.fixture.ts"
 
 /** A server whose `handler` is the body of a function of `request` and `response`. */
@@ -32,7 +33,7 @@ ${serving(`if (!["/404", "/seed", "/api/books"].includes(request.url)) response.
   expect(file.run.health.path).toBe("/api/books")
 })
 
-it("finds the health path of an application that limits its requests", async () => {
+itInFullSweep("finds the health path of an application that limits its requests", async () => {
   const limit =
     "const isLimited = Date.now() < (globalThis.next ?? 0); if (!isLimited) globalThis.next = Date.now() + 200"
   const { file } = await init({
@@ -53,7 +54,7 @@ it("does not take an error page with status 200 for success, and names the missi
   expect(stdout).toContain("does not work yet: it needs config.json, which is not committed")
 })
 
-it("lists only those credentials without which the application does not start", async () => {
+itInFullSweep("lists only those credentials without which the application does not start", async () => {
   const { stdout } = await init({
     "server.js": server(`const client = { id: process.env.GITHUB_CLIENT_ID, pay: process.env.STRIPE_KEY }
 const { id } = client${"\n".repeat(5)}
@@ -88,7 +89,7 @@ it("builds a package of a workspace from its root", async () => {
   expect(file).toMatchObject({ app: "web", build: { root: "../.." }, run: { data: ["apps/web/uploads"] } })
 })
 
-it("builds the front end beside a server's folder, which the server publishes", async () => {
+itInFullSweep("builds the front end beside a server's folder, which the server publishes", async () => {
   const { stdout, file } = await init(
     {
       "client/package.json": { scripts: { build: "mkdir dist && touch dist/index.html" } },
@@ -100,7 +101,7 @@ it("builds the front end beside a server's folder, which the server publishes", 
   expect([stdout, file.build.root]).toEqual([expect.stringContaining("This file works"), ".."])
 })
 
-it("keeps an ignored data folder, unless the build fills it", async () => {
+itInFullSweep("keeps an ignored data folder, unless the build fills it", async () => {
   const { file } = await init({
     ".gitignore": "/data\n/media\n",
     "package.json": { scripts: { start: "node server.js", build: "mkdir media && touch media/logo.svg" } },

@@ -54,7 +54,12 @@ export function catalogOf(
     .filter((name) => /^[A-Za-z]\w*$/.test(name) && !isReservedVariable(name) && !notConfiguration.test(name))
     .map((name) => {
       const [own, documented] = [reads.get(name) ?? [], examples.get(name) ?? []]
-      const values = [...documented.map(({ value }) => value), ...own.map(({ fallback }) => fallback)]
+      // Where an example file leaves a variable empty, a README's value turns on a feature, such as sign-in by a header.
+      const listed = documented.filter(({ file }) => !isReadme(file))
+      const values = [
+        ...(listed.length > 0 ? listed : documented).map(({ value }) => value),
+        ...own.map(({ fallback }) => fallback),
+      ]
       const useByReads = own.some(({ isOptional }) => isOptional) ? "optional" : "required"
       return {
         name,
@@ -85,8 +90,9 @@ const assignment = /^[ \t]*(export )?[A-Z][A-Z\d_]+ ?=[^\n`]*$/gm
 
 type Example = { readonly name: string; readonly value: string; readonly file: string }
 
+const isReadme = (file: string): boolean => /^(\w+\/)?README\.md$/i.test(file)
+
 function examplesIn(project: Project, files: readonly string[]): readonly Example[] {
-  const isReadme = (file: string): boolean => /^(\w+\/)?README\.md$/i.test(file)
   const rank = (file: string): number => 2 * Number(isReadme(file)) - Number(file.includes("prod"))
   // A README explains some values in parentheses.
   const read = (file: string): string | undefined =>

@@ -118,6 +118,15 @@ new Stripe(process.env.STRIPE_KEY); process.env.LOG_LEVEL ?? "info"; process.env
   ])
 })
 
+it("does not turn on what an example file leaves empty and a README explains", () => {
+  const files = express({}, "const header = process.env.REMOTE_USER_HEADER", {
+    ".env.example": "REMOTE_USER_HEADER=",
+    "README.md": 'To let a proxy sign users in:\n```\nREMOTE_USER_HEADER = "HTTP_X_USER"\n```',
+  })
+  const known = planFor(files)
+  expect(known && configurationLines(known, catalogOf(projectOf(files)), 8102)).toEqual([])
+})
+
 it("leaves the database out of a URL to which the application appends it", () => {
   const files = express({ mongoose: "8" }, "mongoose.connect(`$" + "{process.env.MONGO_URI}/shop`)")
   const known = planFor(files)

@@ -369,6 +369,19 @@ it("runs an install hook in every build, since it may write outside the packages
   )
 })
 
+it("imports a Flask package by its name, although it has a manage.py", () => {
+  const known = commandsFor({
+    "requirements.txt": "flask\nflask-migrate",
+    "shop/__init__.py": "",
+    "shop/manage.py": "from flask.cli import FlaskGroup",
+    "shop/wsgi.py": "application = create_app()",
+    "shop/migrations/alembic.ini": "",
+    "shop/migrations/versions/1.py": "",
+  })
+  expect(known?.start).toContain("gunicorn 'shop.wsgi:application' --threads")
+  expect(known?.release).toContain("FLASK_APP='shop.wsgi:application' ")
+})
+
 it("runs a Procfile command of Django unchanged, with the programs and settings that it expects", () => {
   const web = "python manage.py collectstatic --no-input && gunicorn shop.wsgi"
   const known = commandsFor({

@@ -6,8 +6,12 @@ import type { Project } from "./project.ts"
 const settingsFile = /(^|\/)(\w+_)?settings([/_]\w+)?\.py$/
 
 /** Paths with shell syntax are not recognized, so the result can be part of a command. */
-export const findManagePy = ({ files }: Project): string | undefined =>
-  files.find((path) => path === "manage.py") ?? files.find((path) => /^\w[\w-]*\/manage\.py$/.test(path))
+export const findManagePy = (project: Project): string | undefined =>
+  project.files.find((path) => path === "manage.py") ??
+  // A Flask package may have a module of that name.
+  project.files.find(
+    (path) => /^\w[\w-]*\/manage\.py$/.test(path) && !/^(from|import) flask/m.test(project.read(path) ?? ""),
+  )
 
 /** Adds migrations, static files and persistent folders, as far as the settings state them literally. */
 export function withDjango(project: Project, plan: Plan): Plan {

@@ -85,6 +85,15 @@ describe("a new error in the log of a live release", () => {
     expect(service.story).toEqual(["announced"])
   })
 
+  it("is announced although a user's mistake is beside it, if it is logged far more often", () => {
+    const service = afterQuietRelease()
+    service.respond = (_, __, client) => (client === 3 ? 422 : { logs: notSent })
+    service.use(1, [3], [save], 1_000)
+    service.use(3, [1, 2], [save], 8_000)
+    service.wait(2 * minute)
+    expect(service.status).toContain("was logged 6 times")
+  })
+
   it("is announced with all lines of one fault, and at most three times for a release", () => {
     const service = afterQuietRelease()
     for (const word of ["one", "two", "three", "four"]) {

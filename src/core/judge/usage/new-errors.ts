@@ -33,6 +33,9 @@ const { newErrors: limits } = thresholds
 /** The requests that explain an older error may have left the record. */
 const mishapsLast: Duration = 10 * 60_000
 
+/** Several layers may log the same error. */
+const linesPerMistake = 3
+
 const maxAnnouncements = 3
 const maxListed = 10
 const maxNamed = 3
@@ -102,8 +105,10 @@ function since(start: Instant, kind: Occurrences, { mishaps = [] }: UsageRecord)
   ].flatMap((own) => (own.filter(isFollowed).length >= 0.75 * own.length ? own : []))
   const isExplained = (reading: Reading): boolean =>
     causes.some((cause) => follows(reading, cause)) && !failures.some((failure) => follows(reading, failure))
-  const isPersistent = later.length >= timesPerError
-  return { ...kind, failures, readings: isPersistent ? later : later.filter((one) => !isExplained(one)) }
+  const lines = linesIn(kind.readings.filter(isExplained))
+  const isTooMuch =
+    later.length >= timesPerError || lines > linesPerMistake * causes.filter(isFollowed).length
+  return { ...kind, failures, readings: isTooMuch ? later : later.filter((one) => !isExplained(one)) }
 }
 
 /** An error waits for a moment, in which it may turn out to belong to an incident that is reported anyway. */
@@ -127,12 +132,14 @@ function urgencyOf(kind: Occurrences, record: UsageRecord, watch: ErrorWatch, no
 
 const followsRequests = ({ process, isCrash }: Occurrences): boolean => process === undefined && !isCrash
 
+const linesIn = (readings: readonly Reading[]): number => sumOf(readings, ({ lines = 1 }) => lines)
+
 const accompanies = (one: Occurrences, other: Occurrences): boolean =>
   one.process === other.process &&
   one.readings.every(({ at }) => other.readings.some((known) => known.at === at))
 
 function describe({ signature, isCrash, process, readings, failures }: Occurrences): NewError {
-  const lines = sumOf(readings, ({ lines = 1 }) => lines)
+  const lines = linesIn(readings)
   const times = lines === 1 ? "once" : `${readings.length >= timesPerError ? "at least " : ""}${lines} times`
   const clients = new Set(failures.map(({ client }) => client)).size
   const endpoints = [...new Set(failures.map(({ endpoint }) => endpoint))]

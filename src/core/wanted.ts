@@ -314,11 +314,11 @@ function diversionOf(
 ): Pick<RouteSpec, "divertedPool" | "divertedClients" | "divertsHalf"> {
   const diversion = diversionIn(app, region)
   if (!diversion) return {}
-  const { pool, clients } = diversion
+  const { pool, clients, hasWitness } = diversion
   return {
     divertedPool: poolName(pool),
     divertedClients: clients.map(String),
-    ...(clients.length > 1 && weights[pool] === 0 && { divertsHalf: true }),
+    ...(clients.length > 1 && !hasWitness && weights[pool] === 0 && { divertsHalf: true }),
   }
 }
 

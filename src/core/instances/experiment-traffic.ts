@@ -29,14 +29,24 @@ export function comparisonWeights(
 export const isReady = (region: Region, number: RolloutNumber | undefined): boolean =>
   webInstances(region).some(({ pool, state, retired }) => pool === number && state === "ready" && !retired)
 
-export type Diversion = { readonly pool: RolloutNumber; readonly clients: readonly ClientId[] }
+export type Diversion = {
+  readonly pool: RolloutNumber
+  readonly clients: readonly ClientId[]
+  readonly hasWitness: boolean
+}
 
 /** The clients that are sent to the previous release now; undefined if there are none, or it cannot serve. */
 export function diversionIn(app: Application, region: Region): Diversion | undefined {
   for (const rollout of [activeIn(app, region), stableIn(app, region)]) {
     const suspicion = rollout && usageSuspicionOf(rollout)
-    if (suspicion?.step === "diversion" && rollout?.from !== undefined && isReady(region, rollout.from))
-      return { pool: rollout.from, clients: suspicion.symptom.clients }
+    if (suspicion?.step !== "diversion" || rollout?.from === undefined || !isReady(region, rollout.from))
+      continue
+    const { clients, witness } = suspicion.symptom
+    return {
+      pool: rollout.from,
+      clients: clients.filter((client) => client !== witness),
+      hasWitness: witness !== undefined,
+    }
   }
   return undefined
 }

@@ -66,6 +66,8 @@ export type UsageSymptom = {
   /** The gravest comes first. */
   readonly changes: readonly UsageChange[]
   readonly clients: readonly ClientId[]
+  /** One of `clients` that an experiment leaves on the release for now, because the others may not ask again. */
+  readonly witness?: ClientId | undefined
   readonly rate: number
   /** The release from which the record is. */
   readonly lastWorkedOn: RolloutNumber
@@ -81,6 +83,8 @@ export const isFailure = ({ changes }: Pick<UsageSymptom, "changes">): boolean =
 export type UsageEvidence = {
   /** `confirmed`: only the release is affected, and was affected again after the previous one had worked. */
   readonly result: "confirmed" | "shared" | "recovered" | "open"
+  /** One more success on the previous release would confirm it. */
+  readonly lacksOnlySuccess: boolean
   /** The affected uses on each release. */
   readonly release: Proportion
   readonly previous: Proportion

@@ -16,8 +16,10 @@ import {
   type UsageEvidence,
   type UsageSymptom,
 } from "../model/usage.ts"
+import { namesSignIn } from "../model/visits.ts"
 import { acceptedChanges } from "../releases/intended-changes.ts"
 import { acceptEntry, isAccepted } from "../responses/accepted.ts"
+import { isWrite } from "../responses/use.ts"
 import { stop } from "../rollout/stop.ts"
 import { isHeldForOutage, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { type UsageSuspicion, usageSuspicionOf } from "../state/suspicion.ts"
@@ -37,6 +39,9 @@ import { verifiedIn } from "./verification.ts"
 /** Leaves time to act before the step's own limit, which ends the experiment. */
 const diversionTime: Duration = maxStepDuration - 20_000
 
+/** After this many further failures, no client is kept from the previous release any longer. */
+const maxWitnessedFailures = 8
+
 /** Nobody may use the endpoint again for days, and a report about a dependency must not stay that long. */
 const externalFor: Duration = 30 * 60_000
 
@@ -54,8 +59,17 @@ export function handleUsage(
   if (region.maintenance || !hasFreeTraffic(rollout) || since !== rollout.suspicion?.since) return
   const suspicion = usageSuspicionOf(rollout)
   if (suspicion) return evidence && follow(draft, rollout, suspicion, evidence, symptom)
-  if (symptom && mayTakeOver(draft, rollout, symptom)) suspect(draft, rollout, symptom)
+  if (symptom && mayTakeOver(draft, rollout, symptom)) suspect(draft, rollout, withWitness(symptom))
 }
+
+/** Nobody signs in twice. If the previous release let everybody in, no later failure could confirm the fault. */
+function withWitness(symptom: UsageSymptom): UsageSymptom {
+  const isSignIn =
+    isFailure(symptom) && symptom.changes.every(({ endpoint }) => isWrite(endpoint) && namesSignIn(endpoint))
+  return isSignIn && symptom.clients.length > 1 ? { ...symptom, witness: symptom.clients.at(-1) } : symptom
+}
+
+const withoutWitness = ({ witness: _, ...symptom }: UsageSymptom): UsageSymptom => symptom
 
 /** A release that is stopped, or awaits a decision to stop it, needs no further evidence. */
 function hasFreeTraffic(rollout: Rollout): boolean {
@@ -124,27 +138,36 @@ function follow(
       "the previous release has served the affected clients, which now return to rule out a coincidence"
     return startExperiment(draft, rollout, "recheck", symptom, because)
   }
-  if (step === "diversion") return widen(draft, rollout, symptom, found)
+  if (step === "diversion") return widen(draft, rollout, symptom, evidence, found)
+  const needsWitness = symptom.witness !== undefined && worked < thresholds.usage.verified
+  if (step === "recheck" && needsWitness && evidence.lacksOnlySuccess) {
+    const because =
+      "the release has refused a sign-in again, so the last affected client is sent to the previous one"
+    return startExperiment(draft, rollout, "diversion", withoutWitness(symptom), because)
+  }
   if (cause === undefined) return
-  if (found && isNews(found, symptom)) return suspect(draft, rollout, found)
+  if (found && isNews(found, symptom)) return suspect(draft, rollout, withWitness(found))
   if (cause === "external" && draft.at - Math.max(since, lastAffectedAt) >= externalFor)
     return endSuspicion(draft, rollout, "no request has failed in this way for half an hour")
   // Further failures may decide it, or the obstacle may have gone.
   const mayDecide =
     (cause === "unknown" && result !== "shared") || (cause === "release" && isFailure(symptom))
   if (mayDecide && lastAffectedAt > since && obstacleTo(draft, rollout, symptom) === undefined)
-    suspect(draft, rollout, widened(symptom, found))
+    suspect(draft, rollout, withoutWitness(widened(symptom, found)))
 }
 
 function widen(
   draft: Draft,
   { number }: Rollout,
   known: UsageSymptom,
+  { lacksOnlySuccess, release }: UsageEvidence,
   found: UsageSymptom | undefined,
 ): void {
-  const symptom = widened(known, found)
+  const wider = widened(known, found)
+  const isWitnessDone = known.witness !== undefined && (lacksOnlySuccess || release.k >= maxWitnessedFailures)
+  const symptom = isWitnessDone ? withoutWitness(wider) : wider
   if (symptom !== known)
-    draft.conclude({ type: "diversion-widened", rollout: number, symptom }, found?.because ?? "")
+    draft.conclude({ type: "diversion-widened", rollout: number, symptom }, (found ?? known).because)
 }
 
 /** Adds further clients, and further endpoints with the same change. Returns `known` if there are none. */

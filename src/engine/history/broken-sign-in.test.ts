@@ -41,6 +41,22 @@ describe("a sign-in that nobody can use after a quiet deployment", () => {
     expect(service.story).toEqual(confirmed)
   })
 
+  it.each([[[1, 2]], [[1, 2, 3]], [[1, 2, 3, 4]]])(
+    "is rolled back although the users %j stop trying once they are in",
+    (users) => {
+      const service = afterQuietRelease()
+      const waiting = new Set(users)
+      service.respond = (commit, _, client) =>
+        commit === "a1" && waiting.delete(client) ? signedIn : formAgain
+      for (let round = 0; round < 20; round++)
+        for (const user of waiting) service.use(1, [user], [signIn], 15_000)
+      expect([service.story.at(-1), service.world.stableRelease("prod")?.slice(0, 2)]).toEqual([
+        "rollback",
+        "a1",
+      ])
+    },
+  )
+
   it("is only announced as a failure if a migration forbids the return", () => {
     const service = afterQuietRelease({
       releaseCommand: { command: "migrate", timeout: minute },
@@ -68,6 +84,17 @@ describe("a sign-in that works is not rolled back", () => {
     service.respond = () => signedIn
     service.use(2, [1, 2, 3, 4], [signIn])
     expect(service.story).toEqual(["diversion", "recheck", "ended"])
+  })
+
+  it("when two users mistype theirs, and a third has forgotten it", () => {
+    const service = afterQuietRelease()
+    service.respond = () => formAgain
+    service.use(1, [1, 2, 3], [signIn])
+    service.use(1, [1], [signIn])
+    service.respond = (_, __, client) => (client === 3 ? formAgain : signedIn)
+    service.use(1, [1, 2], [signIn], 20_000)
+    service.use(40, [3], [signIn], 20_000)
+    expect([service.story[0], service.story.includes("rollback")]).toEqual(["diversion", false])
   })
 
   it("when the passwords are refused on both releases", () => {

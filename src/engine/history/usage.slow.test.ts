@@ -106,9 +106,9 @@ describe("a release that nobody has used", () => {
 
   it("sends clients that fail later to the previous release too", () => {
     const service = afterQuietRelease()
-    service.respond = breaks(signIn, 401)
-    service.use(2, [1, 2], [signIn], 150_000)
-    service.use(1, [3], [signIn], 1_000)
+    service.respond = breaks(save, 403)
+    service.use(2, [1, 2], [save], 150_000)
+    service.use(1, [3], [save], 1_000)
     expect(service.world.routes()[0]?.divertedClients).toEqual(["1", "2", "3"])
   })
 

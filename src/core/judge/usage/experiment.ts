@@ -1,4 +1,4 @@
-import { rateOf } from "../../model/proportion.ts"
+import { type Proportion, rateOf } from "../../model/proportion.ts"
 import { thresholds } from "../../model/thresholds.ts"
 import type { UsageEvidence, UsageSymptom, Verification } from "../../model/usage.ts"
 import { responseRules } from "../../responses/rules.ts"
@@ -21,10 +21,10 @@ export function evidenceOn(
   const lastAffectedAt = affected.at(-1)?.at ?? 0
   // A dependency that has recovered also lets the previous release succeed, but the release then succeeds too.
   const workedAt = older.find(({ isSimilar }) => !isSimilar)?.at ?? Number.POSITIVE_INFINITY
-  const isConfirmed =
+  const isConfirmedBy = (onPrevious: Proportion): boolean =>
     affected.filter(({ at }) => at > workedAt).length >= 2 &&
-    rateOf(canary) > 4 * rateOf(baseline) &&
-    excessLogE([{ canary, baseline }], responseRules.serverError.margin) >=
+    rateOf(canary) > 4 * rateOf(onPrevious) &&
+    excessLogE([{ canary, baseline: onPrevious }], responseRules.serverError.margin) >=
       Math.log(thresholds.usage.confirmation)
   const isShared = baseline.k >= 2 && 2 * rateOf(baseline) >= (canary.n > 0 ? rateOf(canary) : symptom.rate)
   const since = own.filter(({ at }) => at > lastAffectedAt)
@@ -32,11 +32,12 @@ export function evidenceOn(
     result:
       (affected.length === 0 && own.length > 0) || hasRecovered(symptom, since)
         ? "recovered"
-        : isConfirmed
+        : isConfirmedBy(baseline)
           ? "confirmed"
           : isShared
             ? "shared"
             : "open",
+    lacksOnlySuccess: isConfirmedBy({ ...baseline, n: baseline.n + 1 }),
     release: canary,
     previous: baseline,
     lastAffectedAt,

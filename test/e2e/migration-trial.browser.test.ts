@@ -12,9 +12,10 @@ const cluster = await clusterForTests(1, ([port]) => {
   return `version: 1
 app: papi
 start: node server.js
-release: { run: node server.js migrate, copy: true }
+release: { run: node server.js migrate, copy: { bridge: true } }
 run: { health: { path: /, every: 200ms, healthy: 1 }, drain: 1s, data: data }
 explore: { steps: 20 }
+accept: [migration pause]
 regions:
   - { name: production, listen: ${port}, compare: none, bake: 0s }
 `
@@ -144,5 +145,13 @@ describe.skipIf(noBrowser)("a destructive migration", () => {
     const { account, migrationTrial } = await halted(4)
     expect(account?.found.map(({ entry }) => entry)).toEqual(["migration replay request /"])
     expect(migrationTrial?.compatibility).toBe("incompatible")
+  })
+
+  it("is not halted for a required column whose bridge lets the replay pass", async () => {
+    const rebuild = `CREATE TABLE new (id integer PRIMARY KEY, note text, author text NOT NULL);
+      INSERT INTO new SELECT *, 'guest' FROM entries; DROP TABLE entries; ALTER TABLE new RENAME TO entries`
+    const server = guestbook([rebuild]).replace("(note) VALUES (?)", "(note, author) VALUES (?, 'guest')")
+    await cluster.climb(cluster.commit("Add an author", "none", { "server.js": server }), "succeeded")
+    expect((await cluster.rollout(5)).migrationTrial?.compatibility).toBe("compatible")
   })
 })

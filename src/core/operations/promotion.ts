@@ -5,6 +5,7 @@ import { tooCostly } from "../instances/cost-budget.ts"
 import { allTraffic, scheduleFor } from "../instances/schedule.ts"
 import { sameValues } from "../model/configuration.ts"
 import type { AppName, CommitId, JobId, RolloutNumber } from "../model/ids.ts"
+import { openFindings } from "../model/queued-checks.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
 import { lastingChange } from "../releases/data-barrier.ts"
 import { switchesDatabase } from "../releases/database-switch.ts"
@@ -13,7 +14,7 @@ import { majorReasons } from "../releases/major.ts"
 import { migrationsBetween } from "../releases/migrations.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import { needsExploration, reasonToHurry } from "../rollout/explore.ts"
-import { pendingCheck } from "../rollout/queued-checks.ts"
+import { pendingCheck, queuedChecks } from "../rollout/queued-checks.ts"
 import { yieldToNewer } from "../rollout/supersede.ts"
 import type { Application, Commit, Region, Release } from "../state/application.ts"
 import { dataJobs } from "../state/data-jobs.ts"
@@ -22,7 +23,7 @@ import { hasCutOver } from "../state/pause.ts"
 import { activeIn, keepsCommit, productionRegions, servedIn, stableIn } from "../state/places.ts"
 import { inheritedScale } from "../state/process-types.ts"
 import { unpassedChecks } from "../state/required-checks.ts"
-import { queueHaltOf, type Rollout } from "../state/rollout.ts"
+import type { Rollout } from "../state/rollout.ts"
 import { hasStopped, isPostponed, isSound } from "../state/soundness.ts"
 import { type ConfigurationFirst, configurationFirst, hasGivenWay } from "./configuration-first.ts"
 
@@ -71,6 +72,7 @@ export function queueRollouts(draft: Draft, isSettled = false): void {
     const region = draft.state.regions[i]
     if (!region || region.restore) continue
     const active = activeIn(draft.state, region)
+    if (isSettled && active?.phase.name !== "queued") continue
     const next = nextFor(draft.state, region, i)
     const release = next ?? lastGood(draft.state, region)
     const first =
@@ -107,7 +109,11 @@ function isWorthFinishing(app: Application, queued: Rollout, newer: Release, isS
   const own = app.releases[queued.release]
   const hasBegun =
     queued.migrationTrial?.job !== undefined || own?.exploration?.job?.rollout === queued.number
-  if (!own || !hasBegun || !isSound(app, own) || queueHaltOf(queued)) return false
+  if (!own || !hasBegun || !isSound(app, own)) return false
+  // Nobody should be asked about a release whose successor is already waiting.
+  const isGated = queued.phase.name === "queued" && queued.phase.gate !== undefined && !queued.approval
+  if (isGated || queuedChecks.some(({ findings }) => openFindings(findings(app, queued)).length > 0))
+    return false
   const isUrgent =
     newer.selected ||
     newer.configuration.version !== own.configuration.version ||

@@ -1,6 +1,7 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { isIrreversible } from "../releases/data-barrier.ts"
+import { hasCutOver } from "../state/pause.ts"
 import type { Decision, Hold, Rollout } from "../state/rollout.ts"
 import { lock } from "./lock.ts"
 
@@ -22,7 +23,7 @@ export function halt(draft: Draft, rollout: Rollout, because: string, evidence: 
         because,
         until: undefined,
         then: irreversible
-          ? "an operator must approve it so that a fix can follow, or roll it back anyway"
+          ? `an operator must approve it so that a fix can follow${hasCutOver(draft.state, rollout) ? "" : ", or roll it back anyway"}`
           : "an operator must roll it back, or unlock and resume it",
         proposal: canReturn ? undefined : "advance",
         weight: canReturn ? "zero" : "frozen",

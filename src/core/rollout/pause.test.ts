@@ -4,6 +4,7 @@ import { papiPolicy } from "../../testing/core-world.ts"
 import type { Bridge } from "../model/bridge.ts"
 import type { Policy } from "../model/policy.ts"
 import type { JobOutcome } from "../state/input.ts"
+import { outage } from "../status/outage.ts"
 import { rollbackAdvice } from "../status/rollback-advice.ts"
 import { dropped, prod, tried, trying } from "./migration.fixture.ts"
 
@@ -96,6 +97,14 @@ describe("a cutover", () => {
     expect(act({ type: "pause", reason }).refused).toBeUndefined()
     migrate()
     expect(world.region("prod")?.weights).toMatchObject({ 2: 100 })
+  })
+
+  it("is announced as an outage if it takes minutes", () => {
+    const { world, status } = accepted()
+    const announcement = () => outage({ app: world.state, conditions: [], at: world.now })?.announcement
+    expect([announcement(), status().action]).toEqual(["none", expect.not.stringContaining("No action")])
+    world.turn(120_000)
+    expect(announcement()).toBe("total-outage")
   })
 
   it("stops the web instances only after the workers have finished their jobs", () => {

@@ -160,11 +160,11 @@ describe.each(queuedChecks)("the $title", (check) => {
     expect(live()).toBe("e5")
   })
 
-  it("gives way to a waiting commit as soon as it has a finding", () => {
-    const { push, end, rollout, live } = checking()
+  it("gives way to a waiting commit as soon as it has a finding, which is not announced", () => {
+    const { push, end, rollout, live, notices } = checking()
     push("c3")
     end(example.outcome([finding]))
-    expect(rollout().phase.name).toBe("superseded")
+    expect([rollout().phase.name, notices()]).toEqual(["superseded", []])
     end(example.outcome([]))
     expect(live()).toBe("c3")
   })

@@ -37,6 +37,8 @@ export function leaveWithdrawn(draft: Draft): void {
     if (!rollout || rollout.purpose === "restore" || !draft.state.releases[rollout.release]?.withdrawn)
       continue
     if (keepsCommit(draft.state, rollout)) continue
+    // Its migration leaves no other release that could serve.
+    if (rollout.pause?.purpose === "cutover" && rollout.releaseCommand) continue
     const { phase } = rollout
     if (["aborting", "rolling-back", "baking"].includes(phase.name)) continue
     if (phase.name === "holding" && (phase.hold.why === "halted" || phase.during.name === "baking")) continue

@@ -13,7 +13,7 @@ import { crashLoopOf, webSize } from "./crash-loops.ts"
 import { clause, type Description, type Situation } from "./description.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
 
-/** A `recreate` that takes longer is announced like any other outage. */
+/** A `recreate` or a pause that takes longer is announced like any other outage. */
 const expectedGap: Duration = 2 * 60_000
 
 /** Whether a production region has a release but no healthy instance that serves it. */
@@ -49,16 +49,14 @@ export function outage(situation: Situation): Description | undefined {
   const down = downRegions(situation)
   const [first] = down
   if (!first) return undefined
-  const isPaused = ({ pause, hadTraffic, phase }: Rollout): boolean =>
-    pause?.step === "started" && underway(phase) !== undefined && (!hadTraffic || phase.name === "shifting")
+  const paused = down.length === 1 ? describePause(situation, activeIn(app, first)) : undefined
+  if (paused) return paused
   const replacing = down
     .flatMap((region) => activeIn(app, region) ?? [])
-    .find((rollout) => isRecreating(app, rollout) || isPaused(rollout))
+    .find((rollout) => isRecreating(app, rollout))
   if (replacing && down.length === 1)
     return {
-      sentence: isPaused(replacing)
-        ? `${replacing.region} is paused for the migration of ${shortCommit(replacing.release)}.`
-        : `${replacing.region} is not serving while ${shortCommit(replacing.release)} replaces the previous release (strategy: recreate).`,
+      sentence: `${replacing.region} is not serving while ${shortCommit(replacing.release)} replaces the previous release (strategy: recreate).`,
       action: `If it does not start, see immunity logs ${app.app}, or run: immunity rollback ${app.app}#${replacing.number}`,
       rollout: replacing.number,
       announcement: at - (replacing.startedAt ?? at) < expectedGap ? "none" : "total-outage",
@@ -81,6 +79,24 @@ export function outage(situation: Situation): Description | undefined {
     hint: recentRelease(situation, first),
     rollout: first.stable,
     explains: cause,
+  }
+}
+
+/** The migration and the start each get `expectedGap`. The wait for workers comes earlier, while the region serves. */
+function describePause({ app, at }: Situation, rollout: Rollout | undefined): Description | undefined {
+  if (rollout?.pause?.step !== "started") return undefined
+  const { pause, hadTraffic, number, region, release, releaseCommand } = rollout
+  const phase = underway(rollout.phase)
+  const isSwitching = phase?.name === "shifting" ? phase.reachedAt === undefined : !hadTraffic
+  if (!phase || !(pause.purpose === "cutover" ? isSwitching : phase.name === "provisioning" && !hadTraffic))
+    return undefined
+  const since =
+    releaseCommand?.passed === undefined ? (app.releaseJob?.startedAt ?? phase.since) : phase.since
+  return {
+    sentence: `${region} is paused for the migration of ${shortCommit(release)}, and serves no request meanwhile.`,
+    action: `It serves again when the instances have started. If that takes longer than expected, see: immunity why ${app.app}#${number}`,
+    rollout: number,
+    announcement: at - since < expectedGap ? "none" : "total-outage",
   }
 }
 

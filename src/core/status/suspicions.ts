@@ -1,10 +1,12 @@
 import { shortCommit } from "../model/ids.ts"
+import type { Instant } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
 import { isFailure, type UsageSymptom } from "../model/usage.ts"
+import { dataBarrier } from "../releases/data-barrier.ts"
 import { adviceToAccept, haltingChanges } from "../releases/intended-changes.ts"
 import { retainedRollouts } from "../releases/rollback-target.ts"
 import type { Application, Region } from "../state/application.ts"
-import { activeIn, stableIn } from "../state/places.ts"
+import { activeIn, productionRegions, stableIn } from "../state/places.ts"
 import { isHeldForHarm, type Rollout } from "../state/rollout.ts"
 import {
   type Cause,
@@ -83,7 +85,7 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
     const choices = [
       adviceToAccept(app, rollout, symptom.changes),
       rollback,
-      olderTarget(app, rollout, symptom),
+      olderTarget(app, rollout, symptom, at),
     ]
     return {
       name: "Degraded",
@@ -121,13 +123,12 @@ function olderTarget(
   app: Application,
   { from }: Rollout,
   { lastWorkedOn }: UsageSymptom,
+  at: Instant,
 ): string | undefined {
   const target =
     lastWorkedOn === from ? undefined : retainedRollouts(app).find(({ number }) => number === lastWorkedOn)
-  return (
-    target &&
-    `To return to the last release in which this worked, run: immunity rollback ${app.app} --to ${shortCommit(target.release)} --reason WHY`
-  )
+  if (!target || dataBarrier(app, target.release, productionRegions(app), at, "unjudged")) return undefined
+  return `To return to the last release in which this worked, run: immunity rollback ${app.app} --to ${shortCommit(target.release)} --reason WHY`
 }
 
 /** A report that concerns the release is announced at once, by its event. */

@@ -26,3 +26,13 @@ it("leaves streams open if their instance gets its traffic back in time", () => 
   for (const [now, id] of ["old", "new", "old"].entries()) deadlines.apply(serving(id), now)
   expect(deadlines.takeDue(20_000)).toEqual(["new"])
 })
+
+it("takes a shorter time from the table that removes their instance", () => {
+  const deadlines = new StreamDeadlines()
+  deadlines.apply(serving("old"), 0)
+  deadlines.apply(
+    serving("old").map((table) => ({ ...table, drainStreams: 1_000, pools: [] })),
+    0,
+  )
+  expect(deadlines.takeDue(1_001)).toEqual(["old"])
+})

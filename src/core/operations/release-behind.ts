@@ -8,7 +8,7 @@ import { buildsOf } from "./promotion.ts"
 /** The release that a condition is about; undefined if it concerns none. */
 export function releaseConcerned(app: Application, subject: Subject): ReleaseId | undefined {
   if ("instance" in subject) return releaseBehind(app, subject.instance)
-  if ("rollout" in subject) return releaseBehind(app, subject.rollout)
+  if ("rollout" in subject && subject.rollout !== undefined) return releaseBehind(app, subject.rollout)
   if ("job" in subject) return releaseBehind(app, subject.job)
   return "target" in subject ? releaseBehind(app, subject.target) : undefined
 }

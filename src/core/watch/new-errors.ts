@@ -1,5 +1,5 @@
 import type { Draft } from "../evolve/draft.ts"
-import { describeErrors } from "../judge/usage/new-errors.ts"
+import { describeErrors } from "../model/describe-errors.ts"
 import type { RolloutNumber } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import type { ErrorWatch, NewError } from "../model/usage.ts"

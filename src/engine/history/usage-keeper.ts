@@ -1,7 +1,7 @@
-import { describeErrors } from "../../core/judge/usage/new-errors.ts"
 import { storable, withReportedUse } from "../../core/judge/usage/update-record.ts"
 import { noUsage, type UsageRecord } from "../../core/judge/usage/usage-record.ts"
 import { type Verified, verify } from "../../core/judge/usage/verify.ts"
+import { describeErrors } from "../../core/model/describe-errors.ts"
 import type { RegionName } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import type { RegionUsage } from "../../core/model/usage.ts"

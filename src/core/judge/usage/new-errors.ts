@@ -38,7 +38,6 @@ const linesPerMistake = 3
 
 const maxAnnouncements = 3
 const maxListed = 10
-const maxNamed = 3
 
 /** The errors and crashes of a live release that no earlier release has had. The gravest come first. */
 export function newErrorsIn(record: UsageRecord, watch: ErrorWatch, now: Instant): NewErrors {
@@ -60,13 +59,6 @@ export function newErrorsIn(record: UsageRecord, watch: ErrorWatch, now: Instant
     due: watch.announcements.length < maxAnnouncements ? announcing.slice(0, maxListed).map(describe) : [],
     current: current.slice(0, maxListed).map(describe),
   }
-}
-
-/** The sentence about several errors, without its full stop. */
-export function describeErrors(errors: readonly NewError[]): string {
-  const named = errors.slice(0, maxNamed).map(({ because }) => because)
-  const others = errors.length - named.length
-  return [...named, ...(others > 0 ? [`and ${others} more`] : [])].join("; ")
 }
 
 function newKindsIn({ errors, logsReadSince }: UsageRecord, watch: ErrorWatch): readonly Occurrences[] {

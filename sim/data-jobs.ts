@@ -123,7 +123,7 @@ export class DataJobs {
         if (this.#world.databases.isEmpty(region))
           return { kind: "failed", because: "the database has no tables yet" }
         const pending = this.#world.databases.pending(region, release)
-        const bridges = job.bridge ? pending.flatMap((one) => bridgeOf(one) ?? []) : []
+        const bridges = job.earlierBridges ? pending.flatMap((one) => bridgeOf(one) ?? []) : []
         return {
           kind: "tried",
           ...tried(pending, fate === "partial"),

@@ -1,6 +1,7 @@
 import { join } from "node:path"
 import pg from "pg"
 import { describe, expect, it, onTestFinished } from "vitest"
+import type { Bridge } from "../src/core/model/bridge.ts"
 import type { MigrationSummary } from "../src/core/model/migration-trial.ts"
 import { sharedFolder } from "../src/testing/folders.ts"
 import { postgresBin } from "./support/postgres.ts"
@@ -51,7 +52,8 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite", "postgresql"])("a bridge o
     for (let id = 1; id <= rows; id++) shop.sql(oldInsert(id))
     return {
       ...shop,
-      trial: (sql: string, bridge: "new" | "all" = "new") => shop.server.trial(sql, { bridge }),
+      trial: (sql: string, earlierBridges: readonly Bridge[] = []) =>
+        shop.server.trial(sql, { earlierBridges }),
     }
   }
 
@@ -153,7 +155,7 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite", "postgresql"])("a bridge o
       sql(first)
       await server.bridge("after", bridges)
       const second = addFields(engine, [{ name: "size", type: "integer", value: "2" }], [colour])
-      const [afterPromotion, afterRollback] = [await trial(second), await trial(second, "all")]
+      const [afterPromotion, afterRollback] = [await trial(second), await trial(second, bridges)]
       expect(afterPromotion).toMatchObject({ compatibility: "compatible", bridges: [{ column: "size" }] })
       expect(afterRollback).toMatchObject({
         compatibility: "compatible",

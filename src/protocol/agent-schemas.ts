@@ -218,6 +218,19 @@ const snapshotSettings = {
   keepFor: whole,
 }
 
+const Bridges = Type.Array(
+  Type.Object(
+    {
+      database: text,
+      schema: Type.Optional(text),
+      table: text,
+      column: text,
+      value: Type.String({ pattern: bridgeValuePattern }),
+    },
+    only,
+  ),
+)
+
 const Job = Type.Union([
   Type.Object({ kind: Type.Literal("verify-backup"), id, server: text, timeout: whole }),
   Type.Object({
@@ -262,24 +275,13 @@ const Job = Type.Union([
     maxLock: duration,
     reference: Type.Optional(Type.Object({ digest, run: Run }, only)),
     replay: Type.Optional(Type.Object(exploration, only)),
-    bridge: Type.Optional(Type.Enum(["new", "all"])),
+    earlierBridges: Type.Optional(Bridges),
   }),
   Type.Object({
     ...dataJob,
     kind: Type.Literal("bridge"),
     step: Type.Enum(["before", "after"]),
-    bridges: Type.Array(
-      Type.Object(
-        {
-          database: text,
-          schema: Type.Optional(text),
-          table: text,
-          column: text,
-          value: Type.String({ pattern: bridgeValuePattern }),
-        },
-        only,
-      ),
-    ),
+    bridges: Bridges,
   }),
   Type.Object({
     ...dataJob,

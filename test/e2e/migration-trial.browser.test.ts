@@ -147,11 +147,19 @@ describe.skipIf(noBrowser)("a destructive migration", () => {
     expect(migrationTrial?.compatibility).toBe("incompatible")
   })
 
-  it("is not halted for a required column whose bridge lets the replay pass", async () => {
+  it("is not halted for a required column whose bridge lets the replay pass, also after its rollback", async () => {
     const rebuild = `CREATE TABLE new (id integer PRIMARY KEY, note text, author text NOT NULL);
       INSERT INTO new SELECT *, 'guest' FROM entries; DROP TABLE entries; ALTER TABLE new RENAME TO entries`
-    const server = guestbook([rebuild]).replace("(note) VALUES (?)", "(note, author) VALUES (?, 'guest')")
-    await cluster.climb(cluster.commit("Add an author", "none", { "server.js": server }), "succeeded")
+    const ship = (...migrations: string[]) => {
+      const server = guestbook(migrations).replace("(note) VALUES (?)", "(note, author) VALUES (?, 'guest')")
+      return cluster.climb(cluster.commit("Add an author", "none", { "server.js": server }), "succeeded")
+    }
+    await ship(rebuild)
     expect((await cluster.rollout(5)).migrationTrial?.compatibility).toBe("compatible")
+
+    await immunity("rollback", "papi", "--reason", "to see", "--yes")
+    await immunity("lock", "release", "papi", "--reason", "seen", "--yes")
+    await ship(rebuild, "CREATE TABLE authors (name text)")
+    expect((await cluster.rollout(6)).migrationTrial?.compatibility).toBe("compatible")
   })
 })

@@ -41,14 +41,22 @@ export const projectedTo = (app: Application, rollout: Rollout, region: RegionNa
   from: app.regions.find(({ name }) => name === region)?.stable,
 })
 
-/** The results of a rollout's trials on the data of later regions. */
-export const resultsAhead = (
+/** The results of a rollout's trials on the data of later regions. Its own replay stands for theirs. */
+export function resultsAhead(
   app: Application,
   rollout: Rollout,
-): readonly { readonly there: Rollout; readonly result: MigrationTrialResult }[] =>
-  Object.entries(rollout.trialsAhead ?? {}).flatMap(([region, { result }]) =>
-    result ? { there: projectedTo(app, rollout, region), result } : [],
-  )
+): readonly { readonly there: Rollout; readonly result: MigrationTrialResult }[] {
+  const own = rollout.migrationTrial?.result
+  const replayed = own?.kind === "tried" ? own.findings.filter(({ rule }) => rule === "replay") : []
+  return Object.entries(rollout.trialsAhead ?? {}).flatMap(([region, { result }]) => {
+    if (!result) return []
+    const there = projectedTo(app, rollout, region)
+    return {
+      there,
+      result: result.kind === "tried" ? { ...result, findings: [...result.findings, ...replayed] } : result,
+    }
+  })
+}
 
 /**
  * How to repair a region whose data has a migration that production never ran, if that may be why the release command

@@ -233,6 +233,6 @@ describe("a bridge", () => {
       push("c3")
       return jobs()[0]
     })
-    expect(requested).toMatchObject([{ bridge: "all" }, { bridge: "new" }])
+    expect(requested).toMatchObject([{ earlierBridges: [inSqlite] }, { earlierBridges: [] }])
   })
 })

@@ -3,6 +3,7 @@ import { explorationSpec } from "../exploration/spec.ts"
 import { instanceSpec } from "../instances/instance-spec.ts"
 import { isLeft, isLost } from "../instances/servers.ts"
 import { describeTrial } from "../migration/summarize.ts"
+import type { Bridge } from "../model/bridge.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { ExplorationSpec } from "../model/exploration.ts"
 import { countOfNoun } from "../model/format-numbers.ts"
@@ -219,7 +220,7 @@ function specOf(app: Application, region: Region, rollout: Rollout): JobSpec | u
       reference: referenceFor(app, there, job),
       // It uses generated data, so it would show nothing new about a later region.
       replay: job.ahead ? undefined : replayFor(app, region, rollout, release),
-      ...(command.copy.bridge && { bridge: reliesOnBridges(app, there) ? "all" : "new" }),
+      ...(command.copy.bridge && { earlierBridges: bridgesInUse(app, there) }),
     }
   const result = rollout.migrationTrial?.result
   return {
@@ -231,16 +232,12 @@ function specOf(app: Application, region: Region, rollout: Rollout): JobSpec | u
   }
 }
 
-/** Whether the serving release is older than a bridged migration, as it is after a rollback. */
-function reliesOnBridges({ rollouts, releases }: Application, { region, from = 0 }: Rollout): boolean {
+/** The bridges of the migrations that are newer than the serving release, as they are after a rollback. */
+function bridgesInUse({ rollouts, releases }: Application, { region, from = 0 }: Rollout): readonly Bridge[] {
   const builtAt = (rollout: Rollout | undefined): number => releases[rollout?.release ?? ""]?.builtAt ?? 0
-  return Object.values(rollouts).some(
-    (one) =>
-      one.region === region &&
-      one.releaseCommand &&
-      bridgesOf(one).length > 0 &&
-      builtAt(one) > builtAt(rollouts[from]),
-  )
+  return Object.values(rollouts)
+    .filter((one) => one.region === region && one.releaseCommand && builtAt(one) > builtAt(rollouts[from]))
+    .flatMap(bridgesOf)
 }
 
 /** With a gap, the result is `unknown` also for a command that does nothing. */

@@ -148,8 +148,8 @@ export type DataJobSpec = { readonly instance: InstanceSpec } & (
       readonly reference?: Pick<InstanceSpec, "digest" | "run"> | undefined
       /** The exploration of both releases, to repeat on the previous one after the migration. */
       readonly replay?: ExplorationSpec | undefined
-      /** The required columns to bridge. `all`: also those whose earlier bridge the command removes. */
-      readonly bridge?: "new" | "all" | undefined
+      /** Present if required columns are bridged. The serving release still needs these earlier bridges. */
+      readonly earlierBridges?: readonly Bridge[] | undefined
     }
   /** Runs before or after the release command, and is safe to repeat. */
   | { readonly kind: "bridge"; readonly step: "before" | "after"; readonly bridges: readonly Bridge[] }

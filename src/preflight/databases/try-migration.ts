@@ -73,7 +73,7 @@ async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<
   report(
     `Copying ${stores.databases.map((one) => `${describeScope(one)}, ${formatSize(one.bytes)}`).join("; ")}`,
   )
-  const bridgeTrial = job.bridge && new BridgeTrial()
+  const bridgeTrial = job.earlierBridges && new BridgeTrial()
   const result = await runOnEnoughRows(
     job,
     stores,
@@ -81,7 +81,8 @@ async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<
     context,
   )
   const { locks, duration, extentOf } = result
-  const databases = job.bridge === "new" ? result.databases.map(withoutObsoleteBridges) : result.databases
+  const databases =
+    job.earlierBridges?.length === 0 ? result.databases.map(withoutObsoleteBridges) : result.databases
   await context.snapshots.noteMigratedSchemas(app, job.instance.region, migratedSchemas(stores, databases))
   const gaps = [...stores.problems, ...result.gaps]
   if (result.failure === undefined) {
@@ -92,8 +93,9 @@ async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<
       isSecret: (value) => mask.replace(value) !== value,
       ...{ report, signal },
     })
-    const replay =
-      hasNewSchema && job.replay ? await replayPrevious(job.replay, bridged?.bridges, context) : undefined
+    // A replay begins with the previous release's own schema, so the earlier migrations run again too.
+    const bridges = [...(job.earlierBridges ?? []), ...(bridged?.bridges ?? [])]
+    const replay = hasNewSchema && job.replay ? await replayPrevious(job.replay, bridges, context) : undefined
     const evidence = { databases, locks, gaps, replay, duration, hasFinished: true }
     return summarizeTrial({ ...evidence, ...bridged }, job.maxLock)
   }
@@ -181,11 +183,11 @@ async function runOnEnoughRows(
 /** Repeats the previous release's exploration on generated data that the new release has migrated. */
 function replayPrevious(
   { baseline, candidate, settings }: ExplorationSpec,
-  bridges: readonly Bridge[] | undefined,
+  bridges: readonly Bridge[],
   context: Context,
 ): Promise<TrialEvidence["replay"]> {
   context.report("Replaying the previous release on the new schema, with generated data")
-  const migratedBy = { ...candidate, prepare: candidate.prepare.slice(0, 1), ...(bridges && { bridges }) }
+  const migratedBy = { ...candidate, prepare: candidate.prepare.slice(0, 1), bridges }
   return context
     .replay({ baseline, candidate: { ...baseline, migratedBy }, settings })
     .catch((error: unknown) => ({ failure: errorText(error) }))

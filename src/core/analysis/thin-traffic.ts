@@ -23,7 +23,7 @@ export const perMinute = (traffic: StageTraffic): number =>
   (60_000 * requestsIn(traffic)) / Math.max(1, traffic.duration)
 
 /**
- * Whether even the full window would prove nothing, and verification by use goes on after the promotion. A team that has
+ * Whether even the full window would prove nothing, and verification by use continues after the promotion. A team that has
  * written its own harm budget gets the evidence that it has asked for.
  */
 export function isThin(rollout: Rollout, traffic: StageTraffic): boolean {

@@ -210,7 +210,7 @@ describe("nothing is announced", () => {
 })
 
 describe("a new exception beside failing requests is announced or decided within ten failures", () => {
-  /** Returns the failures until an operator hears of it. Somebody opens the page every five seconds. */
+  /** Returns the failures until an operator is notified. A user opens the page every five seconds. */
   function failuresUntilNews(service: UsedService, endpoint: string, users: number): number {
     const isNews = (step: string): boolean => /announced|reported|rollback/.test(step)
     let failures = 0

@@ -77,6 +77,9 @@ export type MigrationTrialResult =
   | ({ readonly kind: "tried" } & MigrationSummary)
   | { readonly kind: "skipped"; readonly because: string; readonly lacksMemory?: true }
 
+export const hasNothingToMigrate = (result: MigrationTrialResult | undefined): boolean =>
+  result?.kind === "tried" && result.compatibility === "unchanged"
+
 /** `rollout`: the first whose migration the data does not have. `release`: the one that was serving. */
 export type SnapshotOrigin = {
   readonly before: "migration" | "restore"

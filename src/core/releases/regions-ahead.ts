@@ -1,6 +1,6 @@
 import { canonicalJson } from "../model/canonical-json.ts"
 import { type RegionName, shortCommit } from "../model/ids.ts"
-import type { MigrationTrialResult } from "../model/migration-trial.ts"
+import { hasNothingToMigrate, type MigrationTrialResult } from "../model/migration-trial.ts"
 import type { Application, Region } from "../state/application.ts"
 import { mustNotWrite } from "../state/data-jobs.ts"
 import { headRelease } from "../state/newest-release.ts"
@@ -76,14 +76,12 @@ export function adviceOnRegionAhead(app: Application, rollout: Rollout): string 
   const reached = Math.max(0, ...inProduction.map(({ builtAt }) => builtAt))
   const first = Object.values(app.rollouts).find(({ release, migrationTrial, ...one }) => {
     const { builtAt = 0, migratedIn = [] } = app.releases[release] ?? {}
-    const isUnchanged =
-      migrationTrial?.result?.kind === "tried" && migrationTrial.result.compatibility === "unchanged"
     return (
       one.region === region &&
       one.releaseCommand &&
       migratedIn.includes(region) &&
       builtAt > reached &&
-      !isUnchanged
+      !hasNothingToMigrate(migrationTrial?.result)
     )
   })
   if (!first || inProduction.length === 0) return undefined

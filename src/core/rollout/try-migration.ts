@@ -8,7 +8,12 @@ import { commitOf } from "../model/configuration.ts"
 import type { ExplorationSpec } from "../model/exploration.ts"
 import { countOfNoun } from "../model/format-numbers.ts"
 import type { JobId, RegionName } from "../model/ids.ts"
-import { type MigrationTrialResult, type SnapshotResult, untriedEntry } from "../model/migration-trial.ts"
+import {
+  hasNothingToMigrate,
+  type MigrationTrialResult,
+  type SnapshotResult,
+  untriedEntry,
+} from "../model/migration-trial.ts"
 import { openFindings } from "../model/queued-checks.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
@@ -92,7 +97,8 @@ function awaitsMigrationTrial(draft: Draft, rollout: Rollout): boolean {
  */
 function nextRegionAhead(app: Application, rollout: Rollout): Region | undefined {
   const result = rollout.migrationTrial?.result
-  if (!result || isUnchanged(result) || keepsCommit(app, rollout) || isWaived(app, rollout)) return undefined
+  if (!result || hasNothingToMigrate(result) || keepsCommit(app, rollout) || isWaived(app, rollout))
+    return undefined
   return regionsAhead(app, rollout).find(
     (region) =>
       !rollout.trialsAhead?.[region.name] &&
@@ -100,9 +106,6 @@ function nextRegionAhead(app: Application, rollout: Rollout): Region | undefined
       serverFor(app, projectedTo(app, rollout, region.name)) !== undefined,
   )
 }
-
-const isUnchanged = (result: MigrationTrialResult | undefined): boolean =>
-  result?.kind === "tried" && result.compatibility === "unchanged"
 
 const serverFor = (app: Application, rollout: Rollout): string | undefined =>
   regionPolicy(rollout).servers.find((name) => !isLeft(app, name))
@@ -127,7 +130,7 @@ function mayMigrate(draft: Draft, rollout: Rollout): boolean {
   }
   // Regions may share a database, and a migration that waits for a copy's locks blocks every query behind it.
   if (state.releaseJob || dataJobs(state).length > 0 || hasPauseDue(state, rollout)) return false
-  if (isUnchanged(result)) return true
+  if (hasNothingToMigrate(result)) return true
   const ahead = nextRegionAhead(state, rollout)?.name
   if (result && !ahead && snapshot?.endedAt !== undefined && at - snapshot.endedAt <= maxSnapshotAge)
     return true

@@ -25,11 +25,12 @@ export function requiredColumns(change: DatabaseChange): readonly RequiredColumn
   const [before, counts] = [byName(change.before.tables), byName(change.tables)]
   return change.after.tables.flatMap((table) => {
     const old = before.get(table.name)
-    if (!old || table.isView || table.isVirtual || table.hasInsertTrigger) return []
+    if (!old || table.isView || table.isVirtual) return []
     const renamed = counts.get(table.name)?.columns.map(({ movedTo }) => movedTo) ?? []
     return table.columns.flatMap((column): readonly RequiredColumn[] => {
       const known = columnNamed(old, column.name)
-      if (!column.isRequired || column.default || renamed.includes(column.name)) return []
+      const isProvided = column.default || column.isNamedByTrigger || renamed.includes(column.name)
+      if (!column.isRequired || isProvided) return []
       const place = { ...placeOf(table, column), database: change.name, type: column.type }
       if (known) return known.default?.isBridge ? [{ ...place, lostValue: known.default.sql }] : []
       const obstacle = counts.has(table.name)

@@ -118,7 +118,7 @@ function effectsOnTable(
         ? effectsOnDefinition(subject, column, now, values)
         : effectsOfDrop(subject, isOmitted, counts, values)
     }),
-    ...added.map((column) => effectOfAddition(`${name}.${column.name}`, column, successor, counts)),
+    ...added.map((column) => effectOfAddition(`${name}.${column.name}`, column, counts)),
   ]
 }
 
@@ -208,15 +208,10 @@ function effectOfRequiring(subject: string, now: Column, values: ColumnChange | 
   return now.default ? { doubt: because } : breaks("tightened", subject, because)
 }
 
-function effectOfAddition(
-  subject: string,
-  column: Column,
-  { hasInsertTrigger }: Table,
-  counts: TableChange | undefined,
-): Observed {
+function effectOfAddition(subject: string, column: Column, counts: TableChange | undefined): Observed {
   if (column.isRequired && !column.default) {
     const because = `adds the required column ${subject} without a default in the database`
-    return hasInsertTrigger
+    return column.isNamedByTrigger
       ? { doubt: because }
       : breaks("required", subject, `${because}, so the previous release cannot insert rows`)
   }

@@ -17,6 +17,8 @@ export type Column = {
   /** The value that the database provides if a statement omits the column. */
   readonly default?: ColumnDefault | undefined
   readonly isKey: boolean
+  /** A trigger that can change a new row names it, and so may provide its value. SQLite has no such triggers. */
+  readonly isNamedByTrigger?: boolean | undefined
   /** The rest of its definition, such as its collation and its privileges. */
   readonly traits: string
 }
@@ -29,8 +31,6 @@ export type Table = {
   readonly isView: boolean
   /** A module keeps its rows, as for a search index. */
   readonly isVirtual?: boolean | undefined
-  /** A trigger may provide any column of a new row. */
-  readonly hasInsertTrigger: boolean
   readonly columns: readonly Column[]
 }
 

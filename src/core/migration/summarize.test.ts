@@ -8,7 +8,6 @@ const tableOf = (name: string, ...columns: Column[]): Table => ({
   name,
   columns,
   isView: false,
-  hasInsertTrigger: false,
 })
 const accounts = tableOf("accounts", euros)
 const rowsOf = (name: string, more: Partial<TableChange> = {}): TableChange => ({

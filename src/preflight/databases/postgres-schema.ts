@@ -14,11 +14,10 @@ export type PostgresSchema = Omit<Schema, "tables"> & { readonly tables: readonl
 export async function schemaIn(session: Session): Promise<PostgresSchema> {
   const tables = await session.rows<PostgresTable>(`
     SELECT ${nameOf} AS name, n.nspname AS schema, ${sqlNameOf} AS "sqlName", c.relkind IN ('v', 'm') AS "isView",
-      EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal AND tgtype & 7 = 7) AS "hasInsertTrigger",
       (SELECT coalesce(json_strip_nulls(json_agg(json_build_object(
          'name', attname, 'type', format_type(atttypid, atttypmod), 'isRequired', attnotnull, 'default', ${columnDefault},
          'isKey', EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND attnum = ANY (conkey)),
-         'traits', md5(${attributeTraits}::text)
+         'isNamedByTrigger', ${isNamedByTrigger}, 'traits', md5(${attributeTraits}::text)
        ) ORDER BY attnum)), '[]')
        FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS columns
     FROM ${relations} WHERE c.relkind IN ('r', 'p', 'v', 'm') AND NOT c.relispartition AND ${isOwnRelation} ORDER BY 1`)
@@ -31,6 +30,11 @@ export async function schemaIn(session: Session): Promise<PostgresSchema> {
       .digest("hex"),
   }
 }
+
+/** Type 7 is BEFORE INSERT FOR EACH ROW. A general function gets its columns as arguments of the trigger. */
+const isNamedByTrigger = `EXISTS (
+  SELECT FROM pg_trigger t JOIN pg_proc f ON f.oid = tgfoid WHERE tgrelid = c.oid AND NOT tgisinternal AND tgtype & 7 = 7
+    AND lower(attname) = ANY (regexp_split_to_array(lower(prosrc || ' ' || pg_get_triggerdef(t.oid)), '[^[:alnum:]_]+')))`
 
 /** Literals and their casts. A function that is called by its name has the format 0 or 3. */
 const isConstant = `${hasOnlyNodes("adbin", "CONST|FUNCEXPR|RELABELTYPE|COERCEVIAIO|ARRAY|ARRAYEXPR|ARRAYCOERCEEXPR|CASETESTEXPR")}

@@ -49,12 +49,10 @@ export function schemaOf(db: DatabaseSync, state: string, omitted: readonly stri
   }
 }
 
-/** A trigger of SQLite cannot change the row that is being inserted. */
 const tableOf = ({ name }: Entry, columns: readonly Column[], isView: boolean): Table => ({
   name,
   columns,
   isView,
-  hasInsertTrigger: false,
 })
 
 /** A view or a virtual table may need a function or a module that only the application has. */

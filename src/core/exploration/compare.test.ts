@@ -106,6 +106,7 @@ describe("a difference", () => {
     "2030-01-31T10:11:12.345Z",
     "10:11 PM",
     "3 seconds ago",
+    "a minute from now",
     "0b9f6a52-8f0e-4d0b-9a53-2f6c1d7e8a90",
     "5f3a9c1",
     "sqklyVECJx3069_7qEabc",

@@ -30,7 +30,7 @@ export function jobCommands(
   return {
     putSource: (fence, commit, tar) =>
       fencing.guard(fence, async () => {
-        await jobs.putSource(fence.app, commit, tar)
+        await jobs.sources.put(fence.app, commit, tar)
         return { kind: "done" }
       }),
     runJob: (fence, job, url) =>

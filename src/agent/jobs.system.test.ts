@@ -69,7 +69,7 @@ describe("builds and tests", () => {
     for (const [name, text] of Object.entries({ "server.js": "listen()\n", ...files }))
       writeFileSync(join(tree, name), text)
     const tar = execFileSync("tar", ["-c", "-C", tree, "."])
-    await jobs.putSource("papi", more.commit ?? commit, Readable.from([tar]))
+    await jobs.sources.put("papi", more.commit ?? commit, Readable.from([tar]))
     await jobs.run(
       "papi",
       {
@@ -370,7 +370,7 @@ describe("builds and tests", () => {
         for (let i = 0; i < 32; i++) yield chunk
       })(),
     )
-    await jobs.putSource("papi", commit, flood)
+    await jobs.sources.put("papi", commit, flood)
     expect(
       readdirSync(join(dir, "sources")).map((name) => statSync(join(dir, "sources", name)).size),
     ).toEqual([0])

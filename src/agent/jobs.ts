@@ -1,23 +1,19 @@
 import { createHash } from "node:crypto"
-import { appendFileSync, createWriteStream, existsSync } from "node:fs"
-import { mkdir, readdir, rename, rm, stat, truncate } from "node:fs/promises"
+import { appendFileSync } from "node:fs"
+import { mkdir } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import type { Readable } from "node:stream"
-import { pipeline } from "node:stream/promises"
 import { type BrowserOutcome, runBrowserCheck } from "../browser/browser-check.ts"
 import { findBrowser, installBrowser } from "../browser/find-browser.ts"
 import { commitOf } from "../core/model/configuration.ts"
 import type { AppName, CommitId, Digest, JobId } from "../core/model/ids.ts"
 import { type MemoryUse, type MemoryWait, memoryNeeded } from "../core/model/job-memory.ts"
-import { nodeVariable } from "../core/model/node-variable.ts"
 import type { ProtectionFindings } from "../core/model/protection.ts"
 import type { Instant } from "../core/model/time.ts"
 import { isDataJob, type JobSpec } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
 import type { ProtectionCheck } from "../core/state/protection.ts"
 import { errorText } from "../lib/error-text.ts"
-import { withReleaseTools } from "../lib/release-tools.ts"
 import type { AgentJob, QueuePosition } from "../ports/agent.ts"
 import type { Trees } from "../ports/artifacts.ts"
 import type { Builder } from "../ports/builder.ts"
@@ -27,21 +23,14 @@ import type { Log } from "../ports/log.ts"
 import type { NodeRuntimes } from "../ports/node-runtimes.ts"
 import type { JobPriority, Sandbox } from "../ports/sandbox.ts"
 import { discard } from "./artifacts.ts"
-import { runBuild, untar } from "./build-job.ts"
-import { configVariables } from "./config-variables.ts"
-import { chownToConfinedUser } from "./confine.ts"
-import {
-  type DataJob,
-  type DataJobRunner,
-  DataJobs,
-  type ProtectionRunner,
-  type RunningRegion,
-} from "./data-jobs.ts"
+import { runBuild } from "./build-job.ts"
+import { type DataJobRunner, DataJobs, type ProtectionRunner, type RunningRegion } from "./data-jobs.ts"
 import { Explorations } from "./explorations.ts"
 import { JobMask, secretsOf } from "./job-mask.ts"
-import { JobQueue, type Priority } from "./job-queue.ts"
+import { JobQueue } from "./job-queue.ts"
 import { JobRecords, logPath } from "./job-records.ts"
-import { failingLine, LogFile } from "./log-file.ts"
+import { type ConfinedJob, isCheck, isUnrecorded, memoryUseOf, nameOf, priorityOf } from "./job-traits.ts"
+import { LogFile } from "./log-file.ts"
 import {
   LackOfMemory,
   type MemoryGauge,
@@ -51,6 +40,8 @@ import {
 } from "./memory-guard.ts"
 import { ManagerStore } from "./node/manager-store.ts"
 import { PackageCache } from "./package-cache.ts"
+import { Sources } from "./sources.ts"
+import { runTest } from "./test-job.ts"
 import { createJobFolder, createWorkFolder } from "./workspace-owner.ts"
 
 export type JobParts = {
@@ -83,8 +74,6 @@ export type JobParts = {
 /** Called with each built artifact before its job's result is visible. */
 type Built = (app: AppName, digest: Digest) => Promise<void>
 
-type ConfinedJob = Exclude<JobSpec, { kind: "task" | "verify-backup" }>
-
 /** `starts`: how often it has begun to run; absent in the records of older agents. */
 type JobRecord = AgentJob & { readonly starts?: number; readonly isRepeatable?: boolean }
 
@@ -107,12 +96,12 @@ const interruptedRetentionMs = 86_400_000
 const stopTimeoutMs = 2_000
 const browserRetryMs = 30_000
 const unlimited: MemoryGauge = { free: () => Number.POSITIVE_INFINITY, kills: () => 0 }
-const maxSource = 1024 ** 3
 
 /** All jobs but tasks: each has one outcome under its name, and runs confined with its log on disk. */
 export class Jobs {
   readonly explorations: Explorations
   readonly data: DataJobs
+  readonly sources: Sources
   readonly #parts: JobParts
   readonly #built: Built
   readonly #ended: () => void
@@ -125,9 +114,6 @@ export class Jobs {
   readonly #stop = new AbortController()
   /** Outside the agent's own folder, which confined commands, running as another user, cannot enter. */
   readonly #work: string
-  #arrivals = 0
-  /** Sources that were larger than allowed; their builds fail. */
-  readonly #tooLarge = new Set<string>()
   /** Checks whose browser failed. They have no outcome, so the control plane keeps requesting them. */
   readonly #browserFailures = new Map<JobId, { readonly because: string; readonly retryAt: Instant }>()
 
@@ -141,6 +127,7 @@ export class Jobs {
     )
     this.explorations = new Explorations(parts.dir, parts.explorer)
     this.data = new DataJobs(parts, this.explorations)
+    this.sources = new Sources(join(parts.dir, "sources"))
     this.#built = built
     this.#ended = ended
     this.#packages = new PackageCache(join(parts.dir, "packages"), parts.artifacts)
@@ -160,9 +147,8 @@ export class Jobs {
     const jobs = new Jobs(parts, built, ended)
     await jobs.#records.load()
     await jobs.data.open()
-    await mkdir(join(parts.dir, "sources"), { recursive: true })
     await mkdir(join(parts.dir, "packages"), { recursive: true, mode: 0o700 })
-    await forgetOldSources(join(parts.dir, "sources"), parts.clock.now())
+    await jobs.sources.open(parts.clock.now())
     await discard(jobs.#work)
     createWorkFolder(jobs.#work)
     for (const job of jobs.#records.list()) {
@@ -230,36 +216,12 @@ export class Jobs {
     return undefined
   }
 
-  /** A source that is too large is read to its end and fails its build: a refusal would only be tried again. */
-  async putSource(app: AppName, commit: CommitId, tar: Readable): Promise<void> {
-    const file = this.#source(app, commit)
-    const incoming = `${file}.new-${this.#arrivals++}`
-    let bytes = 0
-    const counted = async function* (chunks: AsyncIterable<Uint8Array>) {
-      for await (const chunk of chunks) {
-        bytes += chunk.length
-        if (bytes <= maxSource) yield chunk
-      }
-    }
-    try {
-      await pipeline(tar, counted, createWriteStream(incoming, { mode: 0o600 }))
-      if (bytes > maxSource) {
-        this.#tooLarge.add(file)
-        await truncate(incoming)
-      }
-      await rename(incoming, file)
-    } catch (error) {
-      await rm(incoming, { force: true })
-      throw error
-    }
-  }
-
   /** Whether a job can run only once the commit's source has been sent again. */
   async needsSource(app: AppName, spec: ConfinedJob): Promise<boolean> {
     if (isUnrecorded(spec) || this.#isKnown(spec.id)) return false
-    if (spec.kind === "build") return !existsSync(this.#source(app, spec.commit))
+    if (spec.kind === "build") return !this.sources.has(app, spec.commit)
     const isLacking = (await this.#parts.artifacts.lacks?.(spec.digest)) ?? false
-    return isLacking && !existsSync(this.#source(app, commitOf(spec.release)))
+    return isLacking && !this.sources.has(app, commitOf(spec.release))
   }
 
   /** Queues a new job; a known one only changes its priority. Returns the reason if the job cannot start yet. */
@@ -338,7 +300,7 @@ export class Jobs {
     const fields = logFieldsOf(active)
     // Removed before the result is visible, since a control plane may send the same source again at once.
     if (spec.kind === "build" && !this.#sharesSource(job, spec.commit))
-      await rm(this.#source(job.app, spec.commit), { force: true })
+      await this.sources.remove(job.app, spec.commit)
     if (outcome.kind === "unavailable") {
       const { because } = outcome
       this.#parts.log?.warn(fields, `the browser check will be retried: ${because}`)
@@ -445,9 +407,17 @@ export class Jobs {
           },
         )
       }
-      return spec.kind === "build"
-        ? await this.#build(app, spec, workspace, log, signal)
-        : await this.#test(app, spec, workspace, url, log, signal)
+      if (spec.kind === "build") return await this.#build(app, spec, workspace, log, signal)
+      const sourcePath = (): string => this.sources.pathOf(app, commitOf(spec.release))
+      const context = {
+        parts: this.#parts,
+        sourcePath,
+        workspace,
+        url,
+        log,
+        priority: this.#priorityOf(spec),
+      }
+      return await runTest(spec, context, signal)
     } catch (error) {
       return { kind: "browser" in spec ? "unavailable" : "failed", because: errorText(error) }
     }
@@ -465,11 +435,7 @@ export class Jobs {
     log: LogFile,
     signal: AbortSignal,
   ): Promise<JobOutcome> {
-    const source = this.#source(app, spec.commit)
-    if (this.#tooLarge.delete(source))
-      throw new Error(
-        `the commit's files exceed ${maxSource / 1024 ** 2} MiB in total; move large files out of the repository`,
-      )
+    const source = this.sources.forBuild(app, spec.commit)
     const { builder, dir, runtimes, hasArtifacts } = this.#parts
     const context = {
       builder,
@@ -486,106 +452,18 @@ export class Jobs {
     return runBuild(app, spec, context, signal)
   }
 
-  async #test(
-    app: AppName,
-    spec: Extract<JobSpec, { kind: "test"; command: string }>,
-    workspace: string,
-    url: string | undefined,
-    log: LogFile,
-    signal: AbortSignal,
-  ): Promise<JobOutcome> {
-    const tree = join(workspace, "app")
-    const home = join(workspace, "home")
-    if (await this.#parts.artifacts.lacks?.(spec.digest)) {
-      await mkdir(tree)
-      await untar(this.#source(app, commitOf(spec.release)), tree)
-    } else await this.#parts.artifacts.copy(spec.digest, tree)
-    await mkdir(home)
-    await chownToConfinedUser(home)
-    const version = spec.env?.[nodeVariable]
-    const runtime = version === undefined ? undefined : await this.#parts.runtimes?.forRelease(version)
-    const env = {
-      ...spec.env,
-      ...configVariables(spec.configuration),
-      PATH: runtime?.path ?? this.#parts.path,
-      HOME: home,
-      TMPDIR: home,
-      CI: "true",
-      IMMUNITY_URL: url ?? "",
-      IMMUNITY_RELEASE: spec.release,
-      IMMUNITY_REGION: spec.region,
-    }
-    const outcome = await this.#parts.sandbox.run(
-      // A test calls its region's address, which is on this machine's loopback.
-      {
-        command: withReleaseTools(spec.command, tree),
-        cwd: tree,
-        jobFolder: workspace,
-        env,
-        timeout: spec.timeout,
-        priority: this.#priorityOf(spec),
-        network: "allowed",
-      },
-      log.write,
-      signal,
-    )
-    if (outcome.kind === "exited" && outcome.code === 0) return { kind: "passed" }
-    const because =
-      outcome.kind === "timed-out"
-        ? `timed out after ${spec.timeout / 1_000}s and was killed`
-        : outcome.kind === "killed"
-          ? `killed by ${outcome.signal}`
-          : `exit code ${outcome.code}`
-    return { kind: "failed", because: await withLastLine(because, logPath(this.#parts.dir, spec.id)) }
-  }
-
   async #end({ id, app, startedAt }: AgentJob, outcome: JobOutcome): Promise<void> {
     await this.#records.save({ id, app, state: "ended", startedAt, outcome })
     this.#active.delete(id)
     this.#ended()
     await this.#records.prune()
   }
-
-  /** Each application has its own file, for two may have the same commit. */
-  #source(app: AppName, commit: CommitId): string {
-    if (!/^[0-9a-f]{40,64}$/.test(commit)) throw new Error(`${commit} is not a commit id`)
-    return join(this.#parts.dir, "sources", `${app}-${commit}.tar`)
-  }
 }
-
-function priorityOf(spec: ConfinedJob): Priority {
-  // A region may be paused until it has ended.
-  if (spec.kind === "bridge") return "immediate"
-  if (
-    (spec.kind === "build" && spec.hotfix) ||
-    spec.kind === "restore-check" ||
-    spec.kind === "restore-snapshot"
-  )
-    return "hotfix"
-  return spec.kind === "test" || isDataJob(spec) ? "test" : "build"
-}
-
-/** Undefined for bridges, snapshots and restores, which hold no data in memory and must never be held up. */
-function memoryUseOf(spec: ConfinedJob): MemoryUse | undefined {
-  if (isDataJob(spec)) return spec.kind === "migration-trial" ? "trial" : undefined
-  return spec.kind === "explore" ? "exploration" : "browser" in spec ? "browser-check" : spec.kind
-}
-
-const isCheck = (use: MemoryUse): boolean => use === "exploration" || use === "trial"
 
 const reporterOf =
   (log: LogFile) =>
   (text: string): void =>
     log.write(Buffer.from(`immunity: ${text}\n`))
-
-/** These need no source, and are safe to run again. */
-const isUnrecorded = (
-  spec: ConfinedJob,
-): spec is DataJob | Extract<ConfinedJob, { browser: unknown } | { kind: "explore" }> =>
-  "browser" in spec || spec.kind === "explore" || isDataJob(spec)
-
-const nameOf = ({ kind }: ConfinedJob): string =>
-  kind === "explore" ? "exploration" : kind.replace("-", " ")
 
 const logFieldsOf = ({ job, spec }: ActiveJob) => ({
   release: spec.kind === "build" ? spec.commit : isDataJob(spec) ? spec.instance.release : spec.release,
@@ -600,16 +478,5 @@ function note(logFile: string, text: string): void {
     appendFileSync(logFile, `immunity: ${text}\n`, { mode: 0o600 })
   } catch {
     // The job itself reports a full disk.
-  }
-}
-
-const withLastLine = async (because: string, log: string): Promise<string> =>
-  `${because}: ${await failingLine(log)}`
-
-/** Removes old sources that were never built; recent ones are about to be. */
-async function forgetOldSources(folder: string, now: Instant): Promise<void> {
-  for (const name of await readdir(folder)) {
-    const path = join(folder, name)
-    if (now - (await stat(path)).mtimeMs > 3_600_000) await rm(path, { force: true })
   }
 }

@@ -98,6 +98,7 @@ const core = [
   "operations/",
   "external/",
   "learning/",
+  "wanted/",
   "(?!evolve)[^/]+\\.ts",
   "status/",
 ].map((name) => `src/core/${name}`)

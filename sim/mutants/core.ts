@@ -286,12 +286,6 @@ export const coreMutants: readonly Mutant[] = [
       'if (commit.state.name !== "building") return []',
       'if (commit.state.name !== "waiting") return []',
     ],
-    "users meet what is only mirrored": [
-      "to: previewName(app.app, rollout.region),",
-      "to: routeName(app.app, rollout.region),",
-      { scenario: "a copy of the reads goes to the new release" },
-    ],
-    "the outside reaches what is only tested": ['listen: "127.0.0.1:0",', 'listen: "0.0.0.0:0",'],
     "an instance is ended under its users": [
       "if (instance.retired && !instance.released)",
       "if (instance.retired && instance.released)",
@@ -304,6 +298,14 @@ export const coreMutants: readonly Mutant[] = [
       '[{ kind: "release-instance", server, instance: id,',
       '[{ kind: "release-instance", server, instance: app.app + instance.pool,',
     ],
+  }),
+  ...mutantsOf("src/core/wanted/routes.ts", {
+    "users meet what is only mirrored": [
+      "to: previewName(app.app, rollout.region),",
+      "to: routeName(app.app, rollout.region),",
+      { scenario: "a copy of the reads goes to the new release" },
+    ],
+    "the outside reaches what is only tested": ['listen: "127.0.0.1:0",', 'listen: "0.0.0.0:0",'],
   }),
   ...mutantsOf("src/core/facts.ts", {
     "a crash is not noticed": [

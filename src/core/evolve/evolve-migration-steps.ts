@@ -1,6 +1,6 @@
 import type { Application } from "../state/application.ts"
 import type { BridgeJob, MigrationStepEvent } from "../state/migration-trial.ts"
-import type { Rollout } from "../state/rollout.ts"
+import { allTraffic, type Rollout } from "../state/rollout.ts"
 import { inPool } from "./update.ts"
 
 type Deployment = Extract<Rollout, { purpose: "deploy" }>
@@ -15,7 +15,7 @@ export function evolveMigrationStep(app: Application, event: MigrationStepEvent)
         ...rollout,
         pause: { purpose: event.purpose, step: rollout.pause?.step ?? "planned" },
         ...(event.purpose === "cutover" && {
-          schedule: [{ capacity: 1, weight: 1, analysis: false }],
+          schedule: [allTraffic],
           strategy: rollout.strategy === "recreate" ? "recreate" : "blue-green",
         }),
       }))

@@ -4,6 +4,7 @@ import type { Policy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Commit, CommitState, Region } from "../state/application.ts"
 import type { Recorded } from "../state/events.ts"
+import { builtAtOf } from "../state/newest-release.ts"
 import { emptyPlace, runningIn } from "../state/places.ts"
 import { isOpen } from "../state/rollout.ts"
 import { withoutTrialsOn } from "./evolve-migration-trial.ts"
@@ -171,7 +172,7 @@ export function releaseCommandStarted(
   { job, rollout, server }: Extract<Recorded["event"], { type: "release-command-started" }>,
   startedAt: Instant,
 ): Application {
-  const builtAt = app.releases[app.rollouts[rollout]?.release ?? ""]?.builtAt ?? 0
+  const builtAt = builtAtOf(app, app.rollouts[rollout]?.release)
   return {
     ...app,
     releaseJob: { job, rollout, server, startedAt },

@@ -1,6 +1,6 @@
 import type { RegionPolicy } from "../model/policy.ts"
 import { unreachable } from "../model/unreachable.ts"
-import type { Step } from "../state/rollout.ts"
+import { allTraffic, type Step } from "../state/rollout.ts"
 
 /**
  * The steps of a strategy: the new pool's capacity and its share of the traffic. The last step has
@@ -20,7 +20,6 @@ export function scheduleFor(region: RegionPolicy, hasStable: boolean, isMajor = 
 
 /** The first weight of a major change with `major: slower`. */
 const carefully = 0.05
-export const allTraffic: Step = { capacity: 1, weight: 1, analysis: false }
 
 function stepsOf(region: RegionPolicy): readonly Step[] {
   switch (region.strategy) {

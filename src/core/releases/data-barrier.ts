@@ -4,6 +4,7 @@ import { commitOf } from "../model/configuration.ts"
 import { type ReleaseId, shortCommit } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Commit, Region } from "../state/application.ts"
+import { builtAtOf } from "../state/newest-release.ts"
 import { hasCutOver } from "../state/pause.ts"
 import { stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -62,7 +63,7 @@ export function lastingChange(
   // The state keeps fewer commits than its rollouts may span.
   const isForgotten = !app.commits.some(({ id }) => id === commitOf(target))
   const release = app.releases[rollout.release]
-  const isNewer = (release?.builtAt ?? 0) > (app.releases[target]?.builtAt ?? 0)
+  const isNewer = builtAtOf(app, rollout.release) > builtAtOf(app, target)
   if (hasCutOver(app, rollout) && (isForgotten ? isNewer : commits.length > 0))
     return "has a migration that breaks earlier releases"
   const isLater = isForgotten && isNewer

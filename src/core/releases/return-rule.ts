@@ -2,6 +2,7 @@ import { commitOf, replacedSecrets } from "../model/configuration.ts"
 import { type ReleaseId, shortCommit } from "../model/ids.ts"
 import type { Compatibility } from "../model/migration-trial.ts"
 import type { Application, Closure } from "../state/application.ts"
+import { builtAtOf } from "../state/newest-release.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { isIrreversible, lastingChange } from "./data-barrier.ts"
 import { usesOtherDatabase } from "./database-switch.ts"
@@ -113,10 +114,10 @@ function isShownToFit(app: Application, rollout: Rollout, older: Rollout): boole
       commitOf(app.rollouts[one.from ?? 0]?.release ?? "") === commitOf(older.release))
   if (compatibilityOf(rollout) !== "unchanged") return fits(rollout)
   // Nothing is left to migrate if another region with the same database has done it.
-  const builtAt = ({ release }: Rollout): number => app.releases[release]?.builtAt ?? 0
   return Object.values(app.rollouts)
     .filter((one) => one.region !== rollout.region && one.releaseCommand && one.number < rollout.number)
-    .filter((one) => builtAt(one) > builtAt(older) && commitOf(one.release) !== commitOf(older.release))
+    .filter((one) => builtAtOf(app, one.release) > builtAtOf(app, older.release))
+    .filter((one) => commitOf(one.release) !== commitOf(older.release))
     .every(fits)
 }
 
@@ -125,7 +126,7 @@ function contains({ commits, releases }: Application, release: ReleaseId, closur
   if (commitOf(release) === closure.commit) return true
   const own = commits.findIndex(({ id }) => id === commitOf(release))
   const closing = commits.findIndex(({ id }) => id === closure.commit)
-  return own < 0 && closing < 0 ? (releases[release]?.builtAt ?? 0) > closure.at : own > closing
+  return own < 0 && closing < 0 ? builtAtOf({ releases }, release) > closure.at : own > closing
 }
 
 /** The later rollouts of its region that may have changed the data, including failed ones. */

@@ -1,6 +1,7 @@
 import type { RegionName } from "../model/ids.ts"
 import type { MigrationFinding, MigrationSummary } from "../model/migration-trial.ts"
 import type { Application } from "../state/application.ts"
+import { builtAtOf } from "../state/newest-release.ts"
 import type { Rollout } from "../state/rollout.ts"
 
 /** A finding of an earlier trial, with the rollout that had that trial. */
@@ -13,9 +14,8 @@ type EarlierTrial = { readonly of: Rollout; readonly result: MigrationSummary }
  * covered less. Its commit may still have their migration, so a failed job must not be a way around a halt.
  */
 export function unrefutedFindings(app: Application, rollout: Rollout): readonly EarlierFinding[] {
-  const builtAt = ({ release }: Rollout): number => app.releases[release]?.builtAt ?? 0
   const includes = (later: Rollout, earlier: Rollout): boolean =>
-    later.number >= earlier.number && builtAt(later) >= builtAt(earlier)
+    later.number >= earlier.number && builtAtOf(app, later.release) >= builtAtOf(app, earlier.release)
   const included = Object.values(app.rollouts).filter((one) => includes(rollout, one))
   const rollouts = included.filter(({ region }) => region === rollout.region)
   const trials = included.flatMap((one) => trialsOn(rollout.region, one))

@@ -1,11 +1,11 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
-import { allTraffic, lastWeight } from "../instances/schedule.ts"
+import { lastWeight } from "../instances/schedule.ts"
 import { featuresOf } from "../model/routers.ts"
 import type { Duration } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
 import { webInstances } from "../state/places.ts"
-import { type Decision, type Rollout, regionPolicy, underway } from "../state/rollout.ts"
+import { allTraffic, type Decision, type Rollout, regionPolicy, underway } from "../state/rollout.ts"
 
 /** Where the router cannot recognize one misbehaving client, hardly any request may work. */
 const failingRate = { withoutIsolated: 0.2, ofAllClients: 0.9 }

@@ -13,6 +13,7 @@ import type { Application } from "../state/application.ts"
 import { copyJobOf, dataJobs } from "../state/data-jobs.ts"
 import { type Effect, inTransit } from "../state/effects.ts"
 import type { JobOutcome, ServerFacts } from "../state/input.ts"
+import { builtAtOf } from "../state/newest-release.ts"
 import { hasPauseDue } from "../state/pause.ts"
 import { keepsCommit } from "../state/places.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
@@ -49,7 +50,7 @@ export const skipsReleaseCommand = (app: Application, rollout: Rollout): boolean
 function reasonToSkip(app: Application, rollout: Rollout): string | undefined {
   if (keepsCommit(app, rollout) && wouldDelayConfiguration(app, rollout))
     return "only its configuration has changed"
-  const builtAt = app.releases[rollout.release]?.builtAt ?? 0
+  const builtAt = builtAtOf(app, rollout.release)
   const isOvertaken = Object.values(app.releases).some((other) => other.builtAt > builtAt && other.migratedIn)
   return isOvertaken && isBehindTheData(app, rollout)
     ? "a newer commit has migrated the data since"
@@ -85,7 +86,7 @@ export function isBehindTheData(app: Application, rollout: Rollout): boolean {
   const hasRunHere =
     keepsCommit(app, rollout) ||
     Object.values(app.releases).some(({ id, migratedIn }) => isSameCommit(id) && migratedIn?.includes(region))
-  return hasRunHere && (app.migratedUpTo ?? 0) > (app.releases[release]?.builtAt ?? 0)
+  return hasRunHere && (app.migratedUpTo ?? 0) > builtAtOf(app, release)
 }
 
 export function skipReleaseCommand(draft: Draft, { number }: Rollout, because: string): void {

@@ -25,9 +25,9 @@ import { copyJobOf, copyJobs, dataJobs } from "../state/data-jobs.ts"
 import type { Effect, JobOfKind, JobSpec } from "../state/effects.ts"
 import type { JobOutcome } from "../state/input.ts"
 import type { DataJob } from "../state/migration-trial.ts"
-import { newestRelease } from "../state/newest-release.ts"
+import { builtAtOf, newestRelease } from "../state/newest-release.ts"
 import { bridgesOf, hasPauseDue } from "../state/pause.ts"
-import { activeIn, awaitsReleaseCommand, keepsCommit, stableIn } from "../state/places.ts"
+import { activeIn, activeRollouts, awaitsReleaseCommand, keepsCommit, stableIn } from "../state/places.ts"
 import { queueHaltOf, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { reasonToHurry } from "./explore.ts"
 import { endHaltInQueue, haltInQueue } from "./queue-halt.ts"
@@ -168,7 +168,7 @@ const runsOf = ({ policy }: Rollout): number => (policy.releaseCommand?.copy?.br
 
 /** A job that failed says nothing about the release. `migrationFindings` decides whether it may continue. */
 function endCopyJob(draft: Draft, id: JobId, outcome: JobOutcome): void {
-  for (const rollout of draft.state.regions.flatMap((region) => activeIn(draft.state, region) ?? [])) {
+  for (const rollout of activeRollouts(draft.state)) {
     const job = copyJobOf(rollout)
     if (job?.id !== id) continue
     if (job.kind === "migration-trial") return endTrial(draft, rollout, outcome, job.ahead)
@@ -236,10 +236,10 @@ function specOf(app: Application, region: Region, rollout: Rollout): JobSpec | u
 }
 
 /** The bridges of the migrations that are newer than the serving release, as they are after a rollback. */
-function bridgesInUse({ rollouts, releases }: Application, { region, from = 0 }: Rollout): readonly Bridge[] {
-  const builtAt = (rollout: Rollout | undefined): number => releases[rollout?.release ?? ""]?.builtAt ?? 0
-  return Object.values(rollouts)
-    .filter((one) => one.region === region && one.releaseCommand && builtAt(one) > builtAt(rollouts[from]))
+function bridgesInUse(app: Application, { region, from = 0 }: Rollout): readonly Bridge[] {
+  const serving = builtAtOf(app, app.rollouts[from]?.release)
+  return Object.values(app.rollouts)
+    .filter((one) => one.region === region && one.releaseCommand && builtAtOf(app, one.release) > serving)
     .flatMap(bridgesOf)
 }
 

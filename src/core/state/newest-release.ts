@@ -1,4 +1,6 @@
 import { commitOf } from "../model/configuration.ts"
+import type { ReleaseId } from "../model/ids.ts"
+import type { Instant } from "../model/time.ts"
 import type { Application, Release } from "./application.ts"
 
 /** The newest release that matches `wanted`. */
@@ -18,3 +20,9 @@ export function headRelease(app: Pick<Application, "commits" | "releases">): Rel
   const head = app.commits.findLast(({ state, withdrawn }) => state.name === "built" && !withdrawn)
   return newestRelease(app, ({ id, withdrawn }) => (head ? commitOf(id) === head.id : !withdrawn))
 }
+
+/** Zero for a release that the state has forgotten, which is older than all that it knows. */
+export const builtAtOf = (
+  { releases }: Pick<Application, "releases">,
+  release: ReleaseId | undefined,
+): Instant => releases[release ?? ""]?.builtAt ?? 0

@@ -107,3 +107,6 @@ export function liveCommits(app: Application): readonly CommitId[] {
   const inProduction = commitsIn(productionRegions(app))
   return inProduction.length > 0 ? inProduction : commitsIn(app.regions)
 }
+
+export const activeRollouts = (app: Application): readonly Rollout[] =>
+  app.regions.flatMap((region) => activeIn(app, region) ?? [])

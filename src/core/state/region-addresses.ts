@@ -1,6 +1,7 @@
 import { type Addresses, afterRollback, declaredAddresses } from "../model/addresses.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { Application, Region } from "./application.ts"
+import { builtAtOf } from "./newest-release.ts"
 import { type Rollout, regionPolicy, underway } from "./rollout.ts"
 
 /** The rollout whose policy configures the region's route. */
@@ -57,11 +58,11 @@ export function hasNewAddresses(app: Application, { name, addressedBy }: Region,
 const declaredBy = (rollout: Rollout): Addresses => declaredAddresses(rollout.policy, regionPolicy(rollout))
 
 /** By the branch's order, because a commit that was skipped can be built later. Forgotten commits are older. */
-function isOlder({ commits, releases }: Application, one: Served, other: Served): boolean {
-  const position = ({ release }: Served): number => commits.findIndex(({ id }) => id === commitOf(release))
-  const builtAt = ({ release }: Served): number => releases[release]?.builtAt ?? 0
+function isOlder(app: Application, one: Served, other: Served): boolean {
+  const position = ({ release }: Served): number =>
+    app.commits.findIndex(({ id }) => id === commitOf(release))
   return (
     commitOf(one.release) !== commitOf(other.release) &&
-    (position(one) - position(other) || builtAt(one) - builtAt(other)) < 0
+    (position(one) - position(other) || builtAtOf(app, one.release) - builtAtOf(app, other.release)) < 0
   )
 }

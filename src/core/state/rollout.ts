@@ -154,6 +154,8 @@ export type Step = {
   readonly analysis: boolean
 }
 
+export const allTraffic: Step = { capacity: 1, weight: 1, analysis: false }
+
 /** The phase of a rollout, with exactly the fields that are valid in it. */
 export type Phase =
   | {

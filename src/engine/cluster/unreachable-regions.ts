@@ -1,7 +1,7 @@
 import type { Condition } from "../../core/conditions/condition.ts"
 import type { Application } from "../../core/state/application.ts"
 import { routeName } from "../../core/state/input.ts"
-import { regionRoute } from "../../core/wanted.ts"
+import { regionRoute } from "../../core/wanted/routes.ts"
 import type { ClusterView } from "./cluster-view.ts"
 
 /** Live regions for which no router is listening, while `causes` say that a router is in trouble. */

@@ -4,18 +4,28 @@ import type { Duration } from "../model/time.ts"
 import type { Group, Instance, Region } from "../state/application.ts"
 import { isReplacingData, isStopped } from "../state/data-jobs.ts"
 import { isPausing } from "../state/pause.ts"
-import { groupsIn, originalOf, poolsIn, runningIn } from "../state/places.ts"
+import {
+  activeIn,
+  awaitsReleaseCommand,
+  groupsIn,
+  originalOf,
+  poolsIn,
+  runningIn,
+  stableIn,
+} from "../state/places.ts"
 import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
 import { cannotStart, isBackingOff } from "../state/restarts.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { isShutDown } from "../state/suspicion.ts"
 import { groupOf, membersOf, restoreCapacity, sizeGroup, usesGroup } from "./groups.ts"
 import { awaitsKeptPool, keptPoolRestartsAt } from "./kept-pools.ts"
-import { instancesOf, leastUsefulFirst, stepOf, wantedCount } from "./pool-sizes.ts"
+import { instancesOf, leastUsefulFirst, readyCount, stepOf, wantedCount } from "./pool-sizes.ts"
 import { isLeft, isLost, placeFor } from "./servers.ts"
 
 /** One replacement per pool and second, so that a crash loop does not start many processes. */
 export const replacementPause: Duration = 1_000
+/** If the previous release does not start after a bridge, the new one must still be ready before requests give up. */
+const headStart: Duration = 20_000
 
 /** Keeps every wanted pool at its size and retires all other instances. */
 export function keepInstances(draft: Draft, found: Region): void {
@@ -133,6 +143,7 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
   const missing = Math.min(
     wanted - good.length,
     startsAllowed(rollout, type, live),
+    startsAfterBridge(draft, region, rollout, type) - live.length,
     capacityFor(draft, rollout, wanted, instances),
     singletonCapacity(draft, region, rollout, type, wanted),
   )
@@ -152,6 +163,22 @@ const startsAllowed = (rollout: Rollout, type: string, live: readonly Instance[]
   cannotStart(rollout, type)
     ? regionPolicy(rollout).servers.length - live.filter(({ state }) => state === "starting").length
     : Number.POSITIVE_INFINITY
+
+/**
+ * Requests wait after a bridge until one instance of the previous release is ready. It starts alone, because instances
+ * that start together share a small server's processors.
+ */
+function startsAfterBridge({ state, at }: Draft, region: Region, pool: Rollout, type: string): number {
+  const [active, baseline] = [activeIn(state, region), stableIn(state, region)]
+  const isRestarting =
+    active?.pause?.purpose === "bridge" &&
+    active.phase.name === "provisioning" &&
+    !active.hadTraffic &&
+    !awaitsReleaseCommand(state, active) &&
+    at < active.phase.since + headStart
+  if (!isRestarting || !baseline || readyCount(region, baseline, web) > 0) return Number.POSITIVE_INFINITY
+  return pool.number === baseline.number && type === web ? 1 : 0
+}
 
 /** A singleton starts only after its predecessor has exited, or an operator has drained its unreachable server. */
 function singletonCapacity(

@@ -19,7 +19,6 @@ import { endBisectionTest } from "./end-bisection-test.ts"
 import { describeEvidence } from "./evidence-summary.ts"
 import { expedite } from "./failing-baseline.ts"
 import { awaitsRollbackBudget, holdRollout } from "./hold.ts"
-import { awaitsBaseline } from "./pause.ts"
 import { isRehearsing } from "./rehearsal.ts"
 import { isBehindTheData, skipReleaseCommand, startReleaseCommand } from "./release-command.ts"
 import { rollBack, rollBackAtLast } from "./rollback.ts"
@@ -146,7 +145,6 @@ function provision(
   const needed = instancesFor(step, regionPolicy(rollout).size)
   const ready = knownReady(draft, rollout, region)
   if (ready.length >= needed) {
-    if (awaitsBaseline(draft, rollout, region)) return
     const fresh = rollout.purpose !== "restore" && ready.some((instance) => instance.step === phase.step)
     return fresh ? startVerifying(draft, rollout, phase.step) : startStep(draft, rollout, phase.step)
   }

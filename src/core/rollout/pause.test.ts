@@ -188,6 +188,23 @@ describe("a bridge", () => {
     expect(live()).toBe("a1")
   })
 
+  it("on SQLite starts one instance alone, and the others if that takes long", () => {
+    const { save, end, migrate, world } = bridged(inSqlite)
+    const started = () =>
+      world
+        .instances("prod")
+        .map(({ release }) => release.slice(0, 2))
+        .sort()
+    const previous = world.stableRelease("prod") ?? ""
+    save()
+    migrate()
+    world.faults = { neverHealthy: new Set([previous]) }
+    end(passed)
+    expect(started()).toEqual(["a1"])
+    world.turn(20_000)
+    expect(started()).toEqual(["a1", "a1", "b2"])
+  })
+
   it("on SQLite asks before a long pause", () => {
     expect(bridged(inSqlite, 40_000).status().action).toMatch(/db_default=.*'migration pause'/)
   })

@@ -1,21 +1,15 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
-import { instancesOf, readyCount } from "../instances/pool-sizes.ts"
 import { waitsForItsServer } from "../instances/servers.ts"
 import { formatDuration } from "../model/durations.ts"
 import { openFindings } from "../model/queued-checks.ts"
-import type { Duration } from "../model/time.ts"
 import { migrationFindings } from "../releases/migration-trial.ts"
 import { type NeededPause, neededPause } from "../releases/needed-pause.ts"
 import type { Application, Region } from "../state/application.ts"
 import { dataJobs } from "../state/data-jobs.ts"
 import { hasPauseDue, isPausing } from "../state/pause.ts"
-import { activeIn, awaitsReleaseCommand, stableIn } from "../state/places.ts"
-import { web } from "../state/process-types.ts"
+import { activeIn, awaitsReleaseCommand } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
-
-/** After a bridge, the new release gets no traffic for this long, unless the previous one is ready sooner. */
-const restartTime: Duration = 20_000
 
 /** The pause with which a queued rollout would start now. A dry run of halts has accepted nothing, so it gets none. */
 export function pauseAtStart(app: Application, rollout: Rollout): NeededPause | undefined {
@@ -54,14 +48,4 @@ export function awaitsWriters(app: Application, rollout: Rollout): boolean {
   return (
     rollout.pause?.step === "planned" || Object.values(instances).some((one) => !waitsForItsServer(app, one))
   )
-}
-
-/** Whether the previous release is starting again after a bridge, so that there will be a baseline. */
-export function awaitsBaseline({ state, at }: Draft, { pause, phase }: Rollout, region: Region): boolean {
-  const baseline = stableIn(state, region)
-  if (pause?.purpose !== "bridge" || !baseline || phase.name !== "provisioning") return false
-  const isStarting = instancesOf(region, baseline, web).some(
-    (one) => one.state === "starting" && !one.retired,
-  )
-  return isStarting && readyCount(region, baseline, web) === 0 && at < phase.since + restartTime
 }

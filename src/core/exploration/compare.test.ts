@@ -80,6 +80,51 @@ describe("a failure", () => {
   })
 })
 
+describe("a saved value that another field no longer holds", () => {
+  const typed = { form: "add", name: "name", label: "Name", value: "Kwibalab", marker: "kwibalab" }
+  const form = {
+    kind: "form",
+    key: "add",
+    label: "",
+    name: "",
+    address: "",
+    classes: "",
+    place: "",
+    entry: "",
+  } as const
+  const steps: Step[] = [
+    { visitor: "first", action: { kind: "submit", form, fields: [], purpose: "data", attempt: 0 } },
+    { visitor: "first", action: { kind: "open", path: "/bill" } },
+  ]
+
+  function rulesFor(entered: object, holder: object) {
+    const run = (value: string): Run => ({
+      observations: [
+        { ...page, isFresh: false, entered: [{ ...typed, ...entered }] },
+        {
+          ...page,
+          markers: [typed.marker],
+          fields: [{ form: "bill", name: "payer", label: "Payer", value, ...holder }],
+        },
+      ],
+      controls: [form.key],
+      blockedHosts: [],
+    })
+    return compareRuns({ steps, baselines: [run(typed.value)], candidates: [run("")] }).failures.map(
+      ({ rule }) => rule,
+    )
+  }
+
+  it("is lost if that field is for editing it", () => {
+    expect(rulesFor({}, {})).toEqual(["unsaved"])
+    expect(rulesFor({ isChoice: true }, { isChoice: true })).toEqual(["unsaved"])
+  })
+
+  it("is not lost if a list of choices has only stopped suggesting its record", () => {
+    expect(rulesFor({}, { isChoice: true })).toEqual([])
+  })
+})
+
 describe("a difference", () => {
   const text = (...lines: string[]) => ({ text: lines })
 

@@ -57,6 +57,8 @@ export type FieldValue = {
   readonly label: string
   readonly value: string
   readonly marker?: string | undefined
+  /** It is chosen from a list, and not typed. */
+  readonly isChoice?: true | undefined
 }
 
 export type Box = {

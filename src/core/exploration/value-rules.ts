@@ -99,11 +99,12 @@ function damagedText({ text, title }: StepResult, { marker, value }: FieldValue)
 function valueInstead({ before, after }: Moment, old: FieldValue, own: FieldValue): string | undefined {
   const isSame = (a: string, b: string): boolean =>
     normalized(a) === normalized(b) || (a !== "" && Number(a) === Number(b))
-  // Only a marker shows that the value in another form is the one that was entered.
-  const holder = before.fields.find(
-    ({ form, name, value }) =>
-      (old.marker !== undefined || (form === old.form && name === old.name)) && isSame(value, old.value),
-  )
+  // Only a marker shows that the value in another form is the one that was entered. A list of choices that shows a
+  // typed value refers to its record, and may be only a suggestion.
+  const mayHold = ({ form, name, isChoice }: FieldValue): boolean =>
+    (form === old.form && name === old.name) ||
+    (old.marker !== undefined && (!isChoice || isChoice === old.isChoice))
+  const holder = before.fields.find((field) => mayHold(field) && isSame(field.value, old.value))
   if (!holder || old.value === "square.png") return undefined
   const fields = after.fields.filter(({ form, name }) => form === holder.form && name === holder.name)
   return fields.some(({ value }) => isSame(value, own.value)) ? undefined : fields[0]?.value

@@ -281,6 +281,7 @@ const fieldValueOf = (form: Form, { control, label, name, type, value }: Field):
   name: `${type} ${control.key}`,
   label: label || name || type,
   value,
+  ...((type === "select" || type === "radio") && { isChoice: true }),
 })
 
 function contentOf(site: Site, view: View) {

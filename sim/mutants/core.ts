@@ -300,7 +300,7 @@ export const coreMutants: readonly Mutant[] = [
     ],
   }),
   ...mutantsOf("src/core/wanted/routes.ts", {
-    "users meet what is only mirrored": [
+    "mirrored requests go to the public route": [
       "to: previewName(app.app, rollout.region),",
       "to: routeName(app.app, rollout.region),",
       { scenario: "a copy of the reads goes to the new release" },

@@ -118,7 +118,7 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
 
 /** The rollout whose policy assigns clients: the one in progress, unless it was written for another router. */
 function assigningRollout(app: Application, region: Region, serving: Rollout): Rollout {
-  const rollout = region.active === undefined ? undefined : app.rollouts[region.active]
+  const rollout = activeIn(app, region)
   const routerOf = ({ policy }: Rollout) => policy.router ?? defaultRouter
   return rollout && underway(rollout.phase) && routerOf(rollout) === routerOf(serving) ? rollout : serving
 }
@@ -273,7 +273,7 @@ const privateRouter = (rollout: Rollout | undefined): string | undefined =>
 
 /** The private route through which tests and mirrored requests reach the new instances. */
 export function previewRoute(app: Application, region: Region): RouteSpec | undefined {
-  const rollout = region.active === undefined ? undefined : app.rollouts[region.active]
+  const rollout = activeIn(app, region)
   const active = rollout && underway(rollout.phase)
   if (!rollout || !active || active.name === "shifting" || active.name === "baking") return undefined
   const step = active.name === "mirroring" ? 0 : active.step

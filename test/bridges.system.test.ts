@@ -119,25 +119,26 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite", "postgresql"])("a bridge o
     expect([bridges.length, dump()]).toEqual([1, before])
   })
 
-  it.runIf(engine === "postgresql")("is left to a trigger only if that names the column", async () => {
-    const { trial, sql } = await shopWith(3)
-    const trigger = (name: string, statement: string): string =>
-      `CREATE FUNCTION ${name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${statement}; RETURN NEW; END $$;
+  if (engine === "postgresql")
+    it("is left to a trigger only if that names the column", async () => {
+      const { trial, sql } = await shopWith(3)
+      const trigger = (name: string, statement: string): string =>
+        `CREATE FUNCTION ${name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${statement}; RETURN NEW; END $$;
        CREATE TRIGGER ${name} BEFORE INSERT ON notes FOR EACH ROW EXECUTE FUNCTION ${name}();`
-    sql(trigger("tidy", "NEW.title := trim(NEW.title)"))
-    const migration = addFields(engine, [colour])
-    expect(await trial(migration)).toMatchObject({ findings: [], bridges: [{ column: "colour" }] })
-    expect(
-      reasons(
-        await trial(
-          addFields(engine, [{ ...colour, extra: "REFERENCES users", type: "integer", value: "1" }]),
+      sql(trigger("tidy", "NEW.title := trim(NEW.title)"))
+      const migration = addFields(engine, [colour])
+      expect(await trial(migration)).toMatchObject({ findings: [], bridges: [{ column: "colour" }] })
+      expect(
+        reasons(
+          await trial(
+            addFields(engine, [{ ...colour, extra: "REFERENCES users", type: "integer", value: "1" }]),
+          ),
         ),
-      ),
-    ).toEqual([expect.stringContaining("cannot insert rows")])
-    const filledByTrigger = await trial(migration + trigger("paint", "NEW.Colour := NEW.title"))
-    expect(filledByTrigger).toMatchObject({ findings: [], compatibility: "unknown" })
-    expect(filledByTrigger.bridges).toBeUndefined()
-  })
+      ).toEqual([expect.stringContaining("cannot insert rows")])
+      const filledByTrigger = await trial(migration + trigger("paint", "NEW.Colour := NEW.title"))
+      expect(filledByTrigger).toMatchObject({ findings: [], compatibility: "unknown" })
+      expect(filledByTrigger.bridges).toBeUndefined()
+    })
 
   if (engine === "postgresql")
     it("fails no insert of an open connection at any step, and delays none behind a long transaction", async () => {

@@ -1,7 +1,8 @@
+import fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { compareRuns } from "./compare.ts"
 import { mask } from "./mask.ts"
-import type { Run, Step, StepResult, Visitor } from "./run.ts"
+import type { FieldValue, Run, Step, StepResult, Visitor } from "./run.ts"
 
 const page: StepResult = {
   outcome: "done",
@@ -122,6 +123,44 @@ describe("a saved value that another field no longer holds", () => {
 
   it("is not lost if a list of choices has only stopped suggesting its record", () => {
     expect(rulesFor({}, { isChoice: true })).toEqual([])
+  })
+
+  describe("among fields of one name", () => {
+    const box = (label: string, value: string): FieldValue => ({ form: "add", name: "for", label, value })
+    const run = (entered: FieldValue[], fields: FieldValue[]): Run => ({
+      observations: [
+        { ...page, isFresh: false, entered },
+        { ...page, fields },
+      ],
+      controls: [form.key],
+      blockedHosts: [],
+    })
+    const failures = (before: Run, after: Run) =>
+      compareRuns({ steps, baselines: [before], candidates: [after] }).failures.map(({ because }) => because)
+    const entered = [box("Ana", "off"), box("Ben", "on")]
+
+    it("is lost although another of them has that value", () => {
+      const stored = (ben: string) => run(entered, [box("Ana", "off"), box("Ben", ben), box("Cem", "on")])
+      expect(failures(stored("on"), stored("off"))).toEqual(['"on" in the field "Ben" comes back as "off"'])
+    })
+
+    it("is not lost if only another of them has changed", () => {
+      const suggested = (cem: string) => run(entered, [box("Ana", "on"), box("Ben", "on"), box("Cem", cem)])
+      expect(failures(suggested("off"), suggested("on"))).toEqual([])
+    })
+
+    it("is never lost between two equal runs", () => {
+      const boxes = fc.array(
+        fc.tuple(fc.constantFrom("Ana", "Ben"), fc.constantFrom("on", "off")).map((one) => box(...one)),
+        { maxLength: 4 },
+      )
+      fc.assert(
+        fc.property(boxes, boxes, (values, fields) => {
+          expect(failures(run(values, fields), structuredClone(run(values, fields)))).toEqual([])
+        }),
+        { seed: 1 },
+      )
+    })
   })
 })
 

@@ -21,9 +21,7 @@ function failuresOfSubmission(
   const isStored = ({ marker }: FieldValue): boolean =>
     candidate.observations.slice(loadedAt).some((observation) => shows(observation, marker))
   const values = before.entered.flatMap((old) => {
-    const own = after.entered.find(({ name, marker }) =>
-      old.marker ? marker === old.marker : name === old.name,
-    )
+    const own = counterpartOf(old, before.entered, after.entered)
     return own ? [{ old, own }] : []
   })
   const divides = !values.some(({ own }) => isStored(own))
@@ -71,6 +69,22 @@ function failuresOfSubmission(
   return divides ? failures.slice(0, 1) : failures
 }
 
+/** The value that the new release got in the same field. */
+function counterpartOf(
+  old: FieldValue,
+  before: readonly FieldValue[],
+  after: readonly FieldValue[],
+): FieldValue | undefined {
+  if (old.marker) return after.find(({ marker }) => marker === old.marker)
+  return fieldsLike(old, after)[fieldsLike(old, before).indexOf(old)]
+}
+
+/** Where several fields have its name, as the checkboxes of a group do, only those that also have its label. */
+function fieldsLike({ name, label }: FieldValue, fields: readonly FieldValue[]): readonly FieldValue[] {
+  const named = fields.filter((field) => field.name === name)
+  return named.length > 1 ? named.filter((field) => field.label === label) : named
+}
+
 /** A page that only repeats a search term does not count. */
 const shows = ({ markers, entered, path }: StepResult, marker: string | undefined): boolean =>
   marker !== undefined &&
@@ -101,12 +115,18 @@ function valueInstead({ before, after }: Moment, old: FieldValue, own: FieldValu
     normalized(a) === normalized(b) || (a !== "" && Number(a) === Number(b))
   // Only a marker shows that the value in another form is the one that was entered. A list of choices that shows a
   // typed value refers to its record, and may be only a suggestion.
-  const mayHold = ({ form, name, isChoice }: FieldValue): boolean =>
-    (form === old.form && name === old.name) ||
-    (old.marker !== undefined && (!isChoice || isChoice === old.isChoice))
-  const holder = before.fields.find((field) => mayHold(field) && isSame(field.value, old.value))
+  const alike = (field: FieldValue, { fields }: StepResult): readonly FieldValue[] =>
+    fieldsLike(
+      field,
+      fields.filter(({ form }) => form === field.form),
+    )
+  const holders =
+    old.marker === undefined
+      ? alike(old, before)
+      : before.fields.filter(({ isChoice }) => !isChoice || isChoice === old.isChoice)
+  const holder = holders.find((field) => isSame(field.value, old.value))
   if (!holder || old.value === "square.png") return undefined
-  const fields = after.fields.filter(({ form, name }) => form === holder.form && name === holder.name)
+  const fields = alike(holder, after)
   return fields.some(({ value }) => isSame(value, own.value)) ? undefined : fields[0]?.value
 }
 

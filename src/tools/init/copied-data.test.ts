@@ -19,6 +19,7 @@ const sqlite = { data: ["data"], hasSqlite: true }
 it.each<[string, Partial<Plan>, boolean]>([
   ["PostgreSQL", { services: [server("redis"), server("postgresql")] }, true],
   ["SQLite", { ...sqlite, services: [server("redis")] }, true],
+  ["SQLite in a volume", { start: { dockerfile: "Dockerfile", context: "." }, hasSqlite: true }, true],
   ["PostgreSQL at a fixed address", { services: [{ ...server("postgresql"), isFixed: true }] }, false],
   ["MySQL beside a SQLite file", { ...sqlite, services: [server("mysql")] }, false],
   ["MongoDB", { services: [server("mongodb")] }, false],

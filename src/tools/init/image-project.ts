@@ -32,7 +32,7 @@ export function imagePlan(project: Project, dockerfile: Dockerfile): Plan {
     build: isPrebuilt ? inSubfolder(folder, guess?.build) : [],
     afterBuild: steps,
     health: undefined,
-    // An image may migrate when it starts, so these are tried only if its tables are missing.
+    // These are guesses from its source, so the trial takes one only if it is shown to work in the image.
     otherReleases: union(guess?.release === undefined ? [] : [guess.release], guess?.otherReleases),
     notes: [],
   }

@@ -34,8 +34,8 @@ export async function changedFiles(
     }))
 }
 
-export const hasSqliteFile = async (root: string): Promise<boolean> =>
-  (await changedFiles(root, 0)).some(({ path }) => isSqlite(join(root, path)))
+export const sqliteFilesIn = async (root: string): Promise<readonly string[]> =>
+  (await changedFiles(root, 0)).map(({ path }) => join(root, path)).filter(isSqlite)
 
 const isSqlite = (path: string): boolean =>
   lstatSync(path, { throwIfNoEntry: false })?.isFile() === true && headOf(path, 15) === "SQLite format 3"

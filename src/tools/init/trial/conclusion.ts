@@ -1,6 +1,5 @@
 import { causesIn, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf } from "../../../agent/diagnosis/remedy.ts"
-import { copiedData } from "../copied-data.ts"
 import { isImage, type Plan } from "../plan.ts"
 import { singleWriterFile } from "./place-writes.ts"
 import { failureOf } from "./problems.ts"
@@ -50,11 +49,6 @@ export function conclude(
     site?.rejectsOtherHosts && "it rejects unknown host names; add yours to those that it allows",
     missing &&
       `its first page refers to ${missing.path}, which returns 404; check that the build creates static files and that the application serves them`,
-    tableCount &&
-      plan.release === undefined &&
-      plan.otherReleases?.length &&
-      "what" in copiedData(plan) &&
-      "it migrates when it starts, so its migrations get no trial and no snapshot; move that command to release.run, and set release.copy to true",
     site?.development &&
       `its image starts a development server: ${site.development.evidence}. Prefer one for production, such as gunicorn`,
     plan.writable?.includes("/") &&
@@ -65,6 +59,7 @@ export function conclude(
     kind: "works",
     site,
     connections,
+    tableCount,
     plan: { ...plan, singleton, drift, notes: [...plan.notes, ...notes] },
   }
 }

@@ -10,7 +10,8 @@ import { familyOf } from "../../../preflight/throwaway/declared-services.ts"
 import { type Launch, Runner } from "../../../preflight/throwaway/runner/runner.ts"
 import type { Throwaway } from "../../../preflight/throwaway/throwaway.ts"
 import { ThrowawayUnavailable } from "../../../preflight/throwaway/unavailable.ts"
-import { changedFiles, hasSqliteFile } from "./changed-files.ts"
+import { changedFiles, sqliteFilesIn } from "./changed-files.ts"
+import { countTables } from "./count-tables.ts"
 import type { Coexistence, Failure, RunReport, RunRequest, Site, Write } from "./run-report.ts"
 import { isBroken } from "./run-report.ts"
 import { SiteClient } from "./site.ts"
@@ -20,18 +21,12 @@ const releaseTimeoutMs = 5 * 60_000
 /** Background work, such as opening a queue, often follows the first response. */
 const settleMs = 1_500
 
-const countTables = `SELECT count(*) FROM information_schema.tables
-WHERE table_schema NOT IN ('information_schema', 'pg_catalog', 'mysql', 'performance_schema', 'sys');`
-
 /** Runs the release command and an instance as a deployment would, and reports what they did. */
 export async function observe(throwaway: Throwaway, request: RunRequest): Promise<RunReport> {
   try {
-    const observed = await observeRun(new Runner(throwaway.compute, request), request)
-    const { sqlService } = request
-    const rows =
-      sqlService && observed.outcome.kind === "running"
-        ? await throwaway.query(sqlService, countTables)
-        : undefined
+    const tables = (): Promise<number | undefined> =>
+      countTables(throwaway, request.sqlService, dataFolderOf(request))
+    const observed = await observeRun(new Runner(throwaway.compute, request), request, tables)
     const declared = throwaway.called().flatMap((one) => familyOf(one) ?? [])
     return {
       ...observed,
@@ -39,8 +34,7 @@ export async function observe(throwaway: Throwaway, request: RunRequest): Promis
         ...declared.map((service) => ({ service, isAtStandIn: true, isDeclared: true }) as const),
         ...throwaway.connections(),
       ],
-      tableCount: rows ? Number(rows) : undefined,
-      hasSqlite: await hasSqliteFile(dataFolderOf(request)),
+      hasSqlite: (await sqliteFilesIn(dataFolderOf(request))).length > 0,
     }
   } catch (error) {
     if (error instanceof ThrowawayUnavailable) throw error
@@ -51,7 +45,11 @@ export async function observe(throwaway: Throwaway, request: RunRequest): Promis
 
 const dataFolderOf = ({ dir, app }: RunRequest): string => join(dir, "data", app, region)
 
-async function observeRun(runner: Runner, request: RunRequest): Promise<Omit<RunReport, "connections">> {
+async function observeRun(
+  runner: Runner,
+  request: RunRequest,
+  tables: () => Promise<number | undefined>,
+): Promise<Omit<RunReport, "connections">> {
   const run = request.purpose === "writes" ? await allWritable(request) : request.run
   const writes: Write[] = []
   if (request.release !== undefined) {
@@ -62,6 +60,7 @@ async function observeRun(runner: Runner, request: RunRequest): Promise<Omit<Run
     if (because !== undefined)
       return { outcome: { kind: "release-failed", because }, log: await runner.log("release"), writes }
   }
+  const tableCountBeforeStart = request.release === undefined ? undefined : await tables()
   const failure = await startFailure(runner, launchOf(request, "first", run))
   if (failure) {
     const log = await runner.log("first")
@@ -104,6 +103,8 @@ async function observeRun(runner: Runner, request: RunRequest): Promise<Omit<Run
     pagesLog,
     writes,
     coexistence,
+    tableCountBeforeStart,
+    tableCount: await tables(),
   }
 }
 

@@ -82,8 +82,10 @@ export type RunReport = {
   readonly log: string
   readonly writes: readonly Write[]
   readonly connections: readonly Connection[]
-  /** The tables in its SQL server after it has served; absent if it has none. */
+  /** The tables in its SQL server or SQLite files after it has served; absent if it has neither. */
   readonly tableCount?: number | undefined
+  /** The tables that the release command alone has created. */
+  readonly tableCountBeforeStart?: number | undefined
   /** Whether a data folder holds a SQLite database afterwards. */
   readonly hasSqlite?: boolean | undefined
   /** The output while the other pages were loaded, if one of them failed. */

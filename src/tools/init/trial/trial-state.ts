@@ -17,6 +17,7 @@ export type Works = {
   readonly plan: Plan
   readonly site: Site | undefined
   readonly connections: readonly Connection[]
+  readonly tableCount?: number | undefined
   readonly exploration?: Exploration | undefined
 }
 

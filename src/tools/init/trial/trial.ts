@@ -21,6 +21,7 @@ import { connectionValues, externalUses, withoutDeclaredVariables } from "../var
 import { standInFor } from "../variables/settings.ts"
 import { sqlService } from "./connections.ts"
 import { standInsOf, tryExploration } from "./exploration.ts"
+import { migratesAlike, unprotectedMigrationNote, unusedMigrations } from "./migration-at-start.ts"
 import { nextStep } from "./next-step.ts"
 import { observe } from "./observe.ts"
 import type { Files } from "./place-writes.ts"
@@ -123,8 +124,10 @@ class Trial {
       const edits = step.kind === "stopped" ? [] : this.#editsFor(next)
       const because = step.kind === "retry" ? step.because : "it runs, but not as the file says"
       if (edits.length > 0) return stopped(plan, `${because}. It needs ${edits.join("; ")}`, observation.log)
-      if (step.kind === "works")
-        return this.#withLimits(await this.#withExploration(await this.#reduced({ ...step, plan: next })))
+      if (step.kind === "works") {
+        const works = await this.#reduced(await this.#withMigration({ ...step, plan: next }))
+        return this.#withLimits(await this.#withExploration(works))
+      }
       if (step.kind !== "retry")
         return this.#withLimits((!hasServed && beforeGuess) || { ...step, plan: next })
       report(`  ${because}`)
@@ -140,6 +143,21 @@ class Trial {
     const { linesOf } = this.#options.existing ?? {}
     const present = linesOf?.(this.#first)
     return linesOf?.(plan).filter((line) => !present?.includes(line)) ?? []
+  }
+
+  /** Gives an image that migrates when it starts a release command that does the same. */
+  async #withMigration(result: Works): Promise<Works> {
+    const commands = unusedMigrations(result)
+    if (commands.length === 0) return result
+    for (const release of this.#options.isIsolated ? commands : []) {
+      const plan = attributed(result.plan, { ...result.plan, release }, "the trial run")
+      const policy = this.#options.policyOf(plan)
+      if (typeof policy === "string") continue
+      this.#options.report(`  it migrates when it starts; trying that as a release command: ${release}`)
+      const { observation } = await this.#runOnce(plan, policy, "rollout")
+      if (migratesAlike(plan, observation, result)) return { ...result, plan }
+    }
+    return { ...result, plan: { ...result.plan, notes: [...result.plan.notes, unprotectedMigrationNote] } }
   }
 
   /** Removes the variables and services that the application does without. */

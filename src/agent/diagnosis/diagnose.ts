@@ -34,6 +34,8 @@ const exceptionPattern =
   /(\wError|Exception|ImproperlyConfigured)( \[\w+\])?: |^\s*(Error|error|panic)( \[\w+\])?: |Fatal error: |\berror TS\d+|^Type error: /
 const errorPattern =
   /\b(error|fatal|failed|failure|exception|panic|not found|cannot|denied|refused)\b|(Error|Exception)[:)]/i
+/** Django's checks state their level only in an ID, such as `(security.W004)`. */
+const warningPattern = /\bwarn(ing)?\b|\.W\d{3}\)/i
 
 const maxLineLength = 1_000
 const linesSearched = 30
@@ -48,7 +50,7 @@ export function diagnose(log: string, { knownCauses = true } = {}): Diagnosis | 
     .filter((line, index) => !besides.test(line) && !footer.test(line) && !isCode(line, index))
     .slice(-linesSearched)
   const known = lines
-    .filter((line) => knownCauses && (!/\bwarn(ing)?\b/i.test(line) || /\bPHP\b/.test(line)))
+    .filter((line) => knownCauses && (!warningPattern.test(line) || /\bPHP\b/.test(line)))
     .flatMap(explained)
     .at(-1)
   if (known) return known

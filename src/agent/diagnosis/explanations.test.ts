@@ -111,6 +111,18 @@ it("does not call an instance misconfigured that is merely slow to start", async
   expect(explanations.ofProbe(id, "refused")).toEqual({ probe: "refused" })
 })
 
+it.each([
+  ["W002", undefined],
+  ["E002", true],
+])(
+  "takes only an error of Django's checks for the cause of a slow start: %s",
+  async (code, misconfigured) => {
+    const log = `?: (shop.${code}) settings.EMAIL_HOST is not set, cannot send email\nRunning migrations:\n`
+    const explanations = await explained({ isUnhealthy: true }, log)
+    expect(explanations.ofProbe(id, "refused").misconfigured).toBe(misconfigured)
+  },
+)
+
 it("warns when a healthy instance cannot write into its release or rejects a host name", async () => {
   const warnings = async (log: string) => (await explained({}, log)).warningsOf(id).join()
   expect(await warnings("Error: EACCES: permission denied, open 'public/uploads/a.png'\n")).toContain(

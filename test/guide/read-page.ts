@@ -32,6 +32,11 @@ const alike = (line: string): string =>
     .trim()
     // The speed of the machine decides whether a regression is found during the warm-up or after it.
     .replace(" (during the warm-up)", "")
+    // Failing requests count for their endpoint and for the whole release, and either check can decide first.
+    .replace(
+      /endpoints: GET \/notes: \d+ of \d+ requests returned 500 .*|error_rate: .* requests failed, .*/,
+      "FAILED",
+    )
     .replaceAll(/\s+/g, " ")
     .replaceAll(/\b(?=[0-9a-f]*\d)(?=[0-9a-f]*[a-f])[0-9a-f]{7}\b/g, "ID")
     .replaceAll(/\b[0-9a-f]{7}\b(?= (?:at|in|is|has) )/g, "ID")

@@ -110,3 +110,24 @@ it("asks for no variable that the image sets, except for its secret", async () =
   const { project, plan } = await planned("dockerfile-in-subfolder")
   expect([plan.variables, checklist(plan, catalogOf(project, plan), true)]).toEqual([["SECRET_KEY"], []])
 })
+
+it.for([
+  ["source", {}],
+  ["an image", { Dockerfile: "FROM python\nCOPY . .\nCMD gunicorn shop.wsgi" }],
+] as const)("says how to make Django print its errors, from %s", async ([, files]) => {
+  const hasNote = async (logging: string) => {
+    const project = projectOf({
+      ...files,
+      "manage.py": "",
+      "requirements.txt": "django\n",
+      "shop/wsgi.py": "",
+      "shop/settings.py": `INSTALLED_APPS = []\n${logging}`,
+    })
+    const plan = await planOf(project, { ask: new Questions({}, false).ask, names: [], hasEngine: true })
+    return plan?.notes.some((note) => note.includes("logging.basicConfig()"))
+  }
+  expect(await hasNote("")).toBe(true)
+  expect(await hasNote('LOGGING = {"handlers": {"file": {"class": "logging.FileHandler"}}}')).toBe(true)
+  expect(await hasNote('LOGGING = {"handlers": {"out": {"class": "logging.StreamHandler"}}}')).toBe(false)
+  expect(await hasNote("import logging; logging.basicConfig()")).toBe(false)
+})

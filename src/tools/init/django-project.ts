@@ -52,7 +52,7 @@ export function withDjango(project: Project, plan: Plan): Plan {
       database === undefined ? [] : databaseFolder,
       media === undefined ? [] : posix.join(base, media),
     ].flat(),
-    notes: [...plan.notes, ...notesOn(settings, database, media)],
+    notes: [...plan.notes, ...notesOn(settings, database, media), ...notesOnDjangoLogging(project)],
     doubts: [
       ...(plan.doubts ?? []),
       ...(/^DEBUG\s*=\s*True/m.test(settings)
@@ -63,6 +63,15 @@ export function withDjango(project: Project, plan: Plan): Plan {
   return database === undefined
     ? withFolders
     : withLinkedFile({ ...withFolders, hasSqlite: true }, "data", databaseFolder, posix.join(base, database))
+}
+
+/** Outside debug mode, Django prints no exception by default, so the checks of logged errors have nothing to read. */
+export function notesOnDjangoLogging(project: Project): readonly string[] {
+  const settings = codeOf(project, settingsFile)
+  if (!settings.includes("INSTALLED_APPS") || /StreamHandler|basicConfig/.test(settings)) return []
+  return [
+    'Immunity reads errors from the output, where Django prints none by default; add "import logging; logging.basicConfig()" to the settings',
+  ]
 }
 
 const codeOf = (project: Project, pattern: RegExp): string =>

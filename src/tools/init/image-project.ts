@@ -1,6 +1,7 @@
 import { posix } from "node:path"
 import { isWithin } from "../../lib/file-trees.ts"
 import { guessFor } from "./detect.ts"
+import { notesOnDjangoLogging } from "./django-project.ts"
 import type { Dockerfile } from "./dockerfiles.ts"
 import { uploads, withUploadFolders } from "./folders.ts"
 import { inSubfolder, type Plan, type Step, union } from "./plan.ts"
@@ -34,7 +35,7 @@ export function imagePlan(project: Project, dockerfile: Dockerfile): Plan {
     health: undefined,
     // These are guesses from its source, so the trial takes one only if it is shown to work in the image.
     otherReleases: union(guess?.release === undefined ? [] : [guess.release], guess?.otherReleases),
-    notes: [],
+    notes: notesOnDjangoLogging(below(project, context)),
   }
 }
 

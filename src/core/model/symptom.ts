@@ -53,6 +53,8 @@ export type Watch = {
   readonly previous: RolloutNumber
   /** Before its release command ran. */
   readonly startedAt: Instant
+  /** When a later rollout gave the region back. Harm from before then may be that rollout's. */
+  readonly resumedAt?: Instant | undefined
   readonly isRollingOut: boolean
   /** Intended changes, in the syntax of `accept`. */
   readonly accept: readonly string[]

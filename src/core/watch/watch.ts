@@ -22,6 +22,7 @@ export const watchesOf = (app: Application, now: Instant): readonly Watch[] =>
         region: region.name,
         previous: from,
         startedAt,
+        resumedAt: endOfLaterRollout(app, rollout),
         isRollingOut,
         accept: acceptedOf(app, rollout),
         outage: isRollingOut ? undefined : outageOf(rollout, region, now),
@@ -30,6 +31,11 @@ export const watchesOf = (app: Application, now: Instant): readonly Watch[] =>
       },
     ]
   })
+
+const endOfLaterRollout = (app: Application, { region, number }: Rollout): Instant | undefined =>
+  Object.values(app.rollouts).findLast(
+    (one) => one.number > number && one.region === region && one.startedAt !== undefined,
+  )?.endedAt
 
 /** The release in progress if it is compared, or else the stable one. A queued release ends nothing. */
 export function latestIn(app: Application, region: Region): Rollout | undefined {

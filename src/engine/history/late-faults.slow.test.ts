@@ -302,3 +302,33 @@ it("stops reporting that all instances are unhealthy as soon as one has recovere
   service.run(minute / 2)
   expect(statusText(service)).not.toContain("all of its instances fail")
 })
+
+describe("a watched release that serves again after its successor's rollback", () => {
+  /** c3 is promoted, does harm for three minutes, and is rolled back by an operator. */
+  function afterRollback(harm: Behaviour) {
+    const service = afterRollout(manual)
+    service.run(30 * minute)
+    service.world.push("c3", manual)
+    service.run(minute)
+    service.run(30 * minute, () => rolloutOf(service, "c3").phase.name === "succeeded")
+    service.behaviour = (commit) => (commit === "c3" ? harm : {})
+    service.run(3 * minute)
+    service.world.dispatch({ type: "rollback", rollout: rolloutOf(service, "c3").number, reason: "harm" })
+    service.requestsPerSecond = 0
+    return service
+  }
+
+  it.each([{ errors: 0.1 }, { errors: 1 }])("is not blamed for its harm: %o", (harm) => {
+    const service = afterRollback(harm)
+    service.run(5 * minute, () => rolloutOf(service).suspicion !== undefined)
+    expect(rolloutOf(service, "c3").phase.name).toBe("rolled-back")
+    expect(statusText(service)).not.toContain("worse than before")
+  })
+
+  it("is still watched, so failures that continue are reported", () => {
+    const service = failIn(afterRollback({ errors: 1 }))
+    service.requestsPerSecond = 20
+    service.run(2 * minute)
+    expect(statusText(service)).toContain("worse than before")
+  })
+})

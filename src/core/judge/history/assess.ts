@@ -34,7 +34,7 @@ const staleAfter: Duration = 2 * 60_000
 /** Compares a region with the time before its latest release. */
 export function assess(watch: Watch, history: RegionHistory, now: Instant): Assessment {
   const { reference, records } = history
-  const recent = since(history.recent, Math.max(watch.startedAt, now - recentFor), now)
+  const recent = since(history.recent, Math.max(watch.startedAt, watch.resumedAt ?? 0, now - recentFor), now)
   const expected = reference && expectedAt(reference, now, watch.isRollingOut)
   const compared = watch.isRollingOut ? [] : (history.compared ?? [])
   const candidates = [

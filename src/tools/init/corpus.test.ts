@@ -124,7 +124,7 @@ it.for([
       "shop/settings.py": `INSTALLED_APPS = []\n${logging}`,
     })
     const plan = await planOf(project, { ask: new Questions({}, false).ask, names: [], hasEngine: true })
-    return plan?.notes.some((note) => note.includes("logging.basicConfig()"))
+    return plan?.notes.some((note) => note.includes("logging.basicConfig("))
   }
   expect(await hasNote("")).toBe(true)
   expect(await hasNote('LOGGING = {"handlers": {"file": {"class": "logging.FileHandler"}}}')).toBe(true)

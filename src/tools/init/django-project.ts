@@ -70,7 +70,7 @@ export function notesOnDjangoLogging(project: Project): readonly string[] {
   const settings = codeOf(project, settingsFile)
   if (!settings.includes("INSTALLED_APPS") || /StreamHandler|basicConfig/.test(settings)) return []
   return [
-    'Immunity reads errors from the output, where Django prints none by default; add "import logging; logging.basicConfig()" to the settings',
+    'Immunity reads errors from the output, where Django prints none by default; add to the settings: import logging; logging.basicConfig(format="%(levelname)s %(message)s")',
   ]
 }
 

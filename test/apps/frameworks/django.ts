@@ -71,7 +71,7 @@ const manage = (project: Project, ...args: readonly string[]): Promise<string> =
 
 function configure(project: Project, storage: "postgres" | "sqlite"): void {
   const edit = (from: string | RegExp, to: string): void => project.replace("shop/settings.py", from, to)
-  edit("from pathlib", "import logging, os\nlogging.basicConfig()\n$&")
+  edit("from pathlib", 'import logging, os\nlogging.basicConfig(format="%(levelname)s %(message)s")\n$&')
   edit(/^SECRET_KEY = .*/m, 'SECRET_KEY = os.environ["SECRET_KEY"]')
   edit("DEBUG = True", "DEBUG = False")
   edit("ALLOWED_HOSTS = []", 'ALLOWED_HOSTS = ["shop.example.com", "127.0.0.1"]')

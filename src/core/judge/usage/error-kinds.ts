@@ -16,7 +16,7 @@ const introduction = anyOf(
 
 const ofClients = anyOf(
   "No route matches|RoutingError|NotFoundHttpException|^(Error:|NotFoundError:) Not Found$|ERROR Not Found:",
-  "Invalid HTTP_HOST|DisallowedHost|Blocked hosts?:",
+  "HTTP_HOST header|DisallowedHost|Blocked hosts?:",
   "Bad ?Request|Method ?Not ?Allowed|PayloadTooLarge|entity too large|Failed to decode param|URI malformed",
   "Invalid HTTP (request|method|format|version)|HTTP parse error|HttpParserError|TLS handshake error",
   "request aborted|^Error: aborted$|client (has )?(disconnected|closed)|Broken ?pipe|EPIPE|context canceled",

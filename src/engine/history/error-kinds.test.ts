@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
-import { signatureOf } from "../../learning/log-errors.ts"
-import { errorKindOf } from "./error-kinds.ts"
+import { errorKindOf } from "../../core/judge/usage/error-kinds.ts"
+import { signatureOf } from "../../core/learning/log-errors.ts"
 
 it.each(["", "ERROR ", "ERROR:django.security.DisallowedHost:"])(
   "ignores a request for an unknown host name that Django logs with the prefix %j",

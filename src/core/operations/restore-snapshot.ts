@@ -15,7 +15,7 @@ import { dataJobs } from "../state/data-jobs.ts"
 import type { Effect } from "../state/effects.ts"
 import type { Command, JobOutcome } from "../state/input.ts"
 import type { KeptSnapshot, SnapshotRestore } from "../state/migration-trial.ts"
-import { activeIn, productionRegions, stableIn } from "../state/places.ts"
+import { activeIn, lastStartedIn, productionRegions, stableIn } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { endMaintenance, startMaintenance } from "./maintenance.ts"
@@ -42,12 +42,7 @@ export function requestSnapshotRestore(
   if (!snapshot)
     return refuse("unknown", `${state.app} has no snapshot "${id}"; see immunity snapshot list ${state.app}`)
   const region = draft.region(snapshot.region)
-  const pool =
-    region &&
-    (stableIn(state, region) ??
-      Object.values(state.rollouts).findLast(
-        (one) => one.region === region.name && one.startedAt !== undefined,
-      ))
+  const pool = region && (stableIn(state, region) ?? lastStartedIn(state, region.name))
   if (!pool)
     return refuse("wrong-phase", `${snapshot.region} no longer exists; add it to immunity.yaml again`)
   const obstacle = obstacleTo(draft, snapshot) ?? (inPlace ? obstacleInPlace(state, snapshot) : undefined)

@@ -1,7 +1,7 @@
 import type { Bridge } from "../model/bridge.ts"
 import type { Duration } from "../model/time.ts"
 import type { Application, Region } from "./application.ts"
-import { activeIn, awaitsReleaseCommand, webInstances } from "./places.ts"
+import { activeIn, awaitsReleaseCommand, lastStartedIn, webInstances } from "./places.ts"
 import { type Rollout, underway } from "./rollout.ts"
 
 /** How long a request waits at the router while no instance serves. Most load balancers give up after a minute. */
@@ -18,12 +18,10 @@ export function isPausing(app: Application, rollout: Rollout): boolean {
 }
 
 /** Whether a rollout has ended during its pause, and the release that it had stopped is not ready yet. */
-export function isRestartingAfterPause({ rollouts }: Application, region: Region): boolean {
+export function isRestartingAfterPause(app: Application, region: Region): boolean {
   const own = webInstances(region).filter(({ pool, retired }) => pool === region.stable && !retired)
   if (own.some(({ readyAt }) => readyAt !== undefined)) return false
-  const latest = Object.values(rollouts).findLast(
-    (one) => one.region === region.name && one.startedAt !== undefined,
-  )
+  const latest = lastStartedIn(app, region.name)
   return latest?.pause?.step === "started" && latest.number !== region.stable
 }
 

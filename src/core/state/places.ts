@@ -76,6 +76,10 @@ export const keepsCommit = (
 export const activeIn = ({ rollouts }: Application, { active }: Region): Rollout | undefined =>
   active === undefined ? undefined : rollouts[active]
 
+/** The newest rollout that has left the queue of a region, whatever became of it. */
+export const lastStartedIn = ({ rollouts }: Application, region: RegionName): Rollout | undefined =>
+  Object.values(rollouts).findLast((one) => one.region === region && one.startedAt !== undefined)
+
 /** Every region, if none counts as production. */
 export function productionRegions({ regions }: Application): readonly Region[] {
   const production = regions.filter(({ policy }) => policy.production)

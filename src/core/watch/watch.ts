@@ -3,7 +3,7 @@ import { thresholds } from "../model/thresholds.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { signalsOf } from "../releases/intended-changes.ts"
 import type { Application, Region } from "../state/application.ts"
-import { activeIn, stableIn, unhealthySince } from "../state/places.ts"
+import { activeIn, lastStartedIn, stableIn, unhealthySince } from "../state/places.ts"
 import { sizeOf, web } from "../state/process-types.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { regionSuspicionOf } from "../state/suspicion.ts"
@@ -32,10 +32,10 @@ export const watchesOf = (app: Application, now: Instant): readonly Watch[] =>
     ]
   })
 
-const endOfLaterRollout = (app: Application, { region, number }: Rollout): Instant | undefined =>
-  Object.values(app.rollouts).findLast(
-    (one) => one.number > number && one.region === region && one.startedAt !== undefined,
-  )?.endedAt
+function endOfLaterRollout(app: Application, { region, number }: Rollout): Instant | undefined {
+  const last = lastStartedIn(app, region)
+  return last && last.number > number ? last.endedAt : undefined
+}
 
 /** The release in progress if it is compared, or else the stable one. A queued release ends nothing. */
 export function latestIn(app: Application, region: Region): Rollout | undefined {

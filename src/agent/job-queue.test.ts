@@ -5,8 +5,8 @@ import { JobQueue, type Priority } from "./job-queue.ts"
 function queueOf(slots: number) {
   const queue = new JobQueue(slots)
   const running = new Map<string, () => void>()
-  const add = (id: string, priority: Priority) =>
-    queue.add(id, priority, () => new Promise((resolve) => running.set(id, resolve)))
+  const add = (id: string, priority: Priority, isExclusive = false) =>
+    queue.add(id, priority, () => new Promise((resolve) => running.set(id, resolve)), isExclusive)
   const finish = async (id: string) => {
     running.get(id)?.()
     running.delete(id)
@@ -22,6 +22,15 @@ it("starts a test although builds hold every slot", () => {
   add("check", "test")
   expect([...running.keys()]).toEqual(["a", "b", "check"])
   expect(queue.positionOf("c")).toEqual({ ahead: 0, running: 3, isHotfix: false })
+})
+
+it("lets a build pass the explorations that wait for each other, and reports their positions", async () => {
+  const { queue, running, add, finish } = queueOf(2)
+  for (const id of ["a", "b", "c"]) add(id, "build", true)
+  add("build", "build")
+  expect([[...running.keys()], queue.positionOf("c")?.ahead]).toEqual([["a", "build"], 1])
+  expect(await finish("build")).toEqual(["a"])
+  expect(await finish("a")).toEqual(["b"])
 })
 
 it("runs hotfixes, then tests, then builds in the order of arrival", async () => {

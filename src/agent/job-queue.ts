@@ -5,7 +5,12 @@ import type { QueuePosition } from "../ports/agent.ts"
 const priorities = ["immediate", "hotfix", "test", "build"] as const
 export type Priority = (typeof priorities)[number]
 
-type Waiting = { readonly id: JobId; priority: Priority; readonly run: () => Promise<void> }
+type Waiting = {
+  readonly id: JobId
+  priority: Priority
+  readonly run: () => Promise<void>
+  readonly isExclusive: boolean
+}
 
 const defaultJobSlots = 2
 
@@ -17,14 +22,15 @@ export class JobQueue {
   readonly #slots: number
   #waiting: Waiting[] = []
   readonly #running = new Set<Promise<void>>()
+  #runsExclusiveJob = false
 
   constructor(slots: number = defaultJobSlots) {
     this.#slots = slots
   }
 
-  /** `run` must not reject. */
-  add(id: JobId, priority: Priority, run: () => Promise<void>): void {
-    this.#waiting.push({ id, priority, run })
+  /** `run` must not reject. Exclusive jobs run one at a time, and hold no slot while they wait for each other. */
+  add(id: JobId, priority: Priority, run: () => Promise<void>, isExclusive = false): void {
+    this.#waiting.push({ id, priority, run, isExclusive })
     this.#advance()
   }
 
@@ -60,9 +66,13 @@ export class JobQueue {
 
   #advance(): void {
     this.#waiting.sort((a, b) => priorities.indexOf(a.priority) - priorities.indexOf(b.priority))
-    for (let next = this.#waiting[0]; next && this.#hasSlotFor(next); next = this.#waiting[0]) {
-      this.#waiting.shift()
+    for (const next of this.#waiting) {
+      if (!this.#hasSlotFor(next)) return
+      if (next.isExclusive && this.#runsExclusiveJob) continue
+      this.remove(next.id)
+      this.#runsExclusiveJob ||= next.isExclusive
       const done: Promise<void> = next.run().finally(() => {
+        if (next.isExclusive) this.#runsExclusiveJob = false
         this.#running.delete(done)
         this.#advance()
       })

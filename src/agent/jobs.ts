@@ -250,7 +250,12 @@ export class Jobs {
     }
     this.#active.set(id, active)
     if (this.#records.get(id)) note(logFile, "starting again, because the agent was restarted")
-    this.#queue.add(id, priority, () => this.#carryOut(active).catch((error) => this.#abandon(active, error)))
+    this.#queue.add(
+      id,
+      priority,
+      () => this.#carryOut(active).catch((error) => this.#abandon(active, error)),
+      spec.kind === "explore",
+    )
     if (this.#queue.positionOf(id)) note(logFile, "waiting for a free job slot on this server")
     return undefined
   }

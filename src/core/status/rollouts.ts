@@ -3,6 +3,7 @@ import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
 import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import { untriedEntry } from "../model/migration-trial.ts"
+import { explorationOf } from "../releases/exploration.ts"
 import { acceptAdvice, acceptCommand } from "../releases/intended-changes.ts"
 import { explainQueueHalt } from "../rollout/queued-checks.ts"
 import type { Application } from "../state/application.ts"
@@ -100,7 +101,26 @@ export const inProgress = (situation: Situation): readonly RolloutDescription[] 
     action: nextStepAfterFailure(situation, rollout) ?? adviceOnSuspected(situation, rollout),
     hint: waitingRelease(situation, rollout),
     announcement: "none",
+    ...explorationWait(situation, rollout),
   }))
+
+/** Why an exploration has not begun, and when the rollout stops waiting for it. */
+function explorationWait(
+  { app, at, conditions }: Situation,
+  rollout: Rollout,
+): Partial<Description> | undefined {
+  const { job, result } = explorationOf(app, rollout) ?? {}
+  if (job?.rollout !== rollout.number || result || rollout.phase.name !== "queued") return undefined
+  const hint = `The rollout waits at most ${formatDuration(Math.max(0, job.deadline - at))} longer for the exploration. Its log: immunity logs ${job.id}`
+  const cause = ofKind(conditions, "job-queued").find((condition) => condition.job === job.id)
+  return cause
+    ? {
+        hint,
+        sentence: `${shortCommit(rollout.release)} is waiting to be explored: ${cause.message}.`,
+        explains: cause,
+      }
+    : { hint }
+}
 
 /** The analysis continues, but an operator who knows the release may decide sooner. */
 function adviceOnSuspected({ app, at }: Situation, rollout: Rollout): string | undefined {

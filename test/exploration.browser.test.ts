@@ -1,53 +1,13 @@
-import { copyFileSync, existsSync, mkdirSync } from "node:fs"
+import { existsSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
-import { beforeAll, describe, expect, it, onTestFinished } from "vitest"
-import { artifactFolder } from "../src/agent/artifacts.ts"
-import { readPolicy } from "../src/config/read-policy.ts"
-import { explorationSpec } from "../src/core/exploration/spec.ts"
-import type { Digest } from "../src/core/model/ids.ts"
-import { explore } from "../src/preflight/exploration/explore.ts"
-import { sharedFolder } from "../src/testing/folders.ts"
+import { describe, expect, it, onTestFinished } from "vitest"
 import { noBrowser } from "./support/browser.ts"
+import { explorerOf } from "./support/explorer.ts"
 import { sampled } from "./support/sweep.ts"
 
-const dir = sharedFolder()
-let digest: Digest
-
-beforeAll(async () => {
-  mkdirSync(join(dir, "source"))
-  copyFileSync("test/support/notes-app.js", join(dir, "source/server.mjs"))
-  ;({ digest } = await artifactFolder(join(dir, "artifacts")).add(join(dir, "source")))
-})
-
-async function compare(
-  variant: string,
-  { start = "node server.mjs", settings = "true", previous = "" } = {},
-) {
-  const built = (name: string, command: string) => {
-    const text = `version: 1\napp: notes\nstart: ${command}\nrun: { env: { VARIANT: "${name}" } }
-explore: ${settings}\nregions: [{ name: production, listen: 8102 }]`
-    const read = readPolicy(text, { file: "immunity.yaml" })
-    if (!("policy" in read) || !read.policy.explore) throw new Error(JSON.stringify(read))
-    return { digest, policy: read.policy, explore: read.policy.explore }
-  }
-  const candidate = built(variant, start)
-  const progress: string[] = []
-  const report = await explore(
-    explorationSpec(candidate, built(previous, "node server.mjs"), candidate.explore),
-    {
-      artifactsIn: dir,
-      engine: undefined,
-      hidden: [],
-      screenshotsIn: join(dir, "screenshots"),
-      recordingsIn: join(dir, "recordings"),
-      report: (text) => progress.push(text),
-      signal: new AbortController().signal,
-    },
-  )
-  return { ...report, progress, entries: report.findings.map(({ entry }) => entry) }
-}
+const { compare, screenshotsIn } = explorerOf("test/support/notes-app.js")
 
 describe.skipIf(noBrowser)("an exploration", () => {
   it("signs up, writes and reads, and finds nothing in a release that differs only in times and identifiers", async () => {
@@ -66,7 +26,7 @@ describe.skipIf(noBrowser)("an exploration", () => {
       "Open /notes/new",
       expect.stringMatching(/^Set "Title" to "Kwi.*"Save"\.$/),
     ])
-    expect([before, after].map((name) => name !== "" && existsSync(join(dir, "screenshots", name)))).toEqual([
+    expect([before, after].map((name) => name !== "" && existsSync(join(screenshotsIn, name)))).toEqual([
       true,
       true,
     ])

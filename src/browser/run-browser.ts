@@ -2,7 +2,7 @@ import { constants, existsSync } from "node:fs"
 import { cp, open, rm, writeFile } from "node:fs/promises"
 import { createRequire } from "node:module"
 import { dirname, extname, join } from "node:path"
-import type { Recording, Run } from "../core/exploration/run.ts"
+import type { Recording, Replay } from "../core/exploration/run.ts"
 import type { Duration } from "../core/model/time.ts"
 import type { JobPriority, Sandbox } from "../ports/sandbox.ts"
 import { findBrowser } from "./find-browser.ts"
@@ -27,7 +27,7 @@ export type BrowserEnvironment = {
   readonly signal: AbortSignal
 }
 
-type Results = { readonly check: CheckResult; readonly record: Recording; readonly replay: Run }
+type Results = { readonly check: CheckResult; readonly record: Recording; readonly replay: Replay }
 
 const maxResultBytes = 64 * 1024 ** 2
 

@@ -3,7 +3,7 @@ import type { ExplorationReport, ExplorationSpec } from "../core/model/explorati
 export type ExplorerOptions = {
   /** The folder for the screenshots that the report names. */
   readonly screenshotsIn: string
-  /** A folder for recordings. With it, the new release is recorded too, for the comparison with its successor. */
+  /** A folder for recordings. The replay on the new release is kept there too, if it can serve as its recording. */
   readonly recordingsIn?: string | undefined
   readonly report: (progress: string) => void
   readonly signal: AbortSignal
@@ -15,4 +15,6 @@ export type Explorer = (spec: ExplorationSpec, options: ExplorerOptions) => Prom
 /** The name under which an agent keeps an `ExplorationReport`, beside its screenshots. */
 export const reportFile = "report.json"
 
-export const explorationFilePattern = "^(report\\.json|\\d{1,4}-(before|after)\\.jpg)$"
+export const explorationFilePattern = "^(report\\.json|\\d{1,4}-(before|after)\\.(jpg|png))$"
+
+export const imageTypeOf = (name: string): string => (name.endsWith(".png") ? "image/png" : "image/jpeg")

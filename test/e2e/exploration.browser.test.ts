@@ -101,6 +101,16 @@ describe.skipIf(noBrowser)("a form that silently stops saving", () => {
     await expectReport(pathToFileURL(file).href)
   })
 
+  it("is a finding of immunity compare if only the new commit fails to start", async () => {
+    const crashing = cluster.commit("Crash", "none", { "server.js": 'throw new Error("no such table")' })
+    const report = ["--report", join(cluster.dir, "report.html")]
+    expect(await compare(broken, crashing, ...report)).toMatchObject({
+      code: 5,
+      stdout: expect.stringMatching(/^Failed start: the new release exited.*no such table/),
+    })
+    expect((await compare(crashing, broken, ...report)).code).toBe(7)
+  })
+
   it.each([
     [["no-such-branch"], '"no-such-branch" is no commit'],
     [["--report", "/missing/report.html"], "--report /missing/report.html cannot be written"],

@@ -3,6 +3,7 @@ import {
   type DifferenceGroup,
   type ExplorationReport,
   explorationRules,
+  flawKinds,
   type Scene,
 } from "../../src/api/contract/views.ts"
 import { capitalize, plural } from "../words.ts"
@@ -21,12 +22,26 @@ type Props = Images & {
   readonly unreached?: readonly string[]
 }
 
-const kindNames = { number: "Number", text: "Text", data: "Data", link: "Link", layout: "Layout" } as const
+const kindNames = {
+  obstacle: "Control",
+  overlap: "Overlap",
+  "cut-off": "Cut off",
+  sideways: "Width",
+  picture: "Picture",
+  number: "Number",
+  text: "Text",
+  data: "Data",
+  link: "Link",
+  layout: "Layout",
+} as const
 const openGroups = 2
 
 /** The report of an exploration: findings, differences, and what it did not reach. */
 export function WhatChanged({ report, actionFor, unreached = [], ...images }: Props): VNode {
   const { findings, differences, summary } = report
+  const flaws = differences.filter(({ changes }) =>
+    flawKinds.some((kind) => kind === changes[0]?.kind),
+  ).length
   return (
     <div class="stack exploration">
       {findings.length > 0 && <h3>It worked and no longer does</h3>}
@@ -36,20 +51,22 @@ export function WhatChanged({ report, actionFor, unreached = [], ...images }: Pr
             <p class="grow">
               <Badge tone="bad" word={explorationRules[finding.rule]} /> {capitalize(finding.because)}
             </p>
-            {actionFor(finding.entry)}
+            {finding.rule !== "start" && actionFor(finding.entry)}
           </div>
           <Reproduction scene={finding} {...images} />
         </article>
       ))}
-      {differences.length > 0 && <h3>It looks different</h3>}
       {differences.map((group, at) => (
-        <article class="scene">
-          <Changes group={group} />
-          <details data-key={`difference-${at}`} open={findings.length === 0 && at < openGroups}>
-            <summary>Steps and screenshots</summary>
-            <Reproduction scene={group} {...images} />
-          </details>
-        </article>
+        <>
+          {(at === 0 || at === flaws) && <h3>{at < flaws ? "It may look broken" : "It looks different"}</h3>}
+          <article class="scene">
+            <Changes group={group} />
+            <details data-key={`difference-${at}`} open={findings.length === 0 && at < openGroups}>
+              <summary>Steps and screenshots</summary>
+              <Reproduction scene={group} {...images} />
+            </details>
+          </article>
+        </>
       ))}
       {summary.differences > differences.length && (
         <p class="muted">Not shown: {plural(summary.differences - differences.length, "further change")}.</p>
@@ -64,7 +81,8 @@ function Changes({ group }: { readonly group: DifferenceGroup }): VNode {
   return (
     <>
       <p>
-        <code>{page}</code>{" "}
+        <code>{page}</code>
+        {group.isPhone && " on a phone"}{" "}
         {otherPages.length > 0 && <span class="muted">and {plural(otherPages.length, "other page")}</span>}
       </p>
       <table>
@@ -111,7 +129,13 @@ function Reproduction({ scene, imageUrl, linksImages }: Images & { readonly scen
   const figure = (caption: string, name: string | undefined): VNode | null => {
     if (name === undefined) return null
     const image = (
-      <img src={imageUrl(name)} alt={`${caption}: ${scene.page}`} width={1280} height={800} loading="lazy" />
+      <img
+        src={imageUrl(name)}
+        alt={`${caption}: ${scene.page}`}
+        width={scene.isPhone ? 390 : 1280}
+        height={800}
+        loading="lazy"
+      />
     )
     return (
       <figure>
@@ -127,7 +151,7 @@ function Reproduction({ scene, imageUrl, linksImages }: Images & { readonly scen
           <li>{step}</li>
         ))}
       </ol>
-      <div class="screenshots">
+      <div class={scene.isPhone ? "screenshots phone" : "screenshots"}>
         {figure("Before", scene.before)}
         {figure("After", scene.after)}
       </div>
@@ -139,8 +163,16 @@ function Reach({
   report,
   unreached,
 }: Pick<Props, "report"> & { readonly unreached: readonly string[] }): VNode {
-  const { summary, pages, submittedForms, refusedForms, blockedHosts } = report
+  const { summary, pages, submittedForms, refusedForms, blockedHosts, leftOut } = report
+  const untried = [
+    ...(leftOut?.pages ?? []),
+    ...(leftOut?.forms ?? []).map(({ page, label }) => `${page}: form "${label}"`),
+  ]
   const gaps = [
+    summary.cutShort?.by === "time" &&
+      "The steps beyond the time limit. The server was busy, or the application is slow.",
+    summary.cutShort?.by === "steps" &&
+      "Pages and forms for which no step was left. To reach them, raise explore.steps.",
     summary.signIn === "failed" &&
       "The pages behind the sign-in. To reach them, set explore.seed and explore.account.",
     summary.skippedSteps > 0 &&
@@ -164,6 +196,7 @@ function Reach({
     <div>
       {gaps.length + unreached.length > 0 && <h3>Not explored</h3>}
       <List items={gaps} />
+      {untried.length > 0 && folded("Pages and forms that were left out", untried)}
       {unreached.length > 0 &&
         folded(`${plural(unreached.length, "endpoint")} in use in production`, unreached)}
       {folded(`Explored: ${plural(pages.length, "page")} and ${plural(submittedForms, "form")}`, pages)}

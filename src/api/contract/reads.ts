@@ -119,7 +119,7 @@ export const reads = {
     method: "get",
     path: "/v1/apps/{app}/rollouts/{n}/screenshot",
     summary: "Get a screenshot of an exploration",
-    query: { name: "a name from the report, such as 12-after.jpg" },
+    query: { name: "a name from the report, such as 12-after.jpg; one that ends in .png is a PNG image" },
     type: "image/jpeg",
   },
   proof: {

@@ -6,7 +6,7 @@ import { count } from "../../core/responses/rules.ts"
 import type { Application } from "../../core/state/application.ts"
 import { productionRegions } from "../../core/state/places.ts"
 import type { Rollout } from "../../core/state/rollout.ts"
-import { explorationFilePattern, reportFile } from "../../ports/explorer.ts"
+import { explorationFilePattern, imageTypeOf, reportFile } from "../../ports/explorer.ts"
 import type { Api } from "../api.ts"
 import { reads } from "../contract/reads.ts"
 import type { ExplorationDetails, ExplorationReport } from "../contract/views.ts"
@@ -43,7 +43,7 @@ export function explorationRoutes(api: Api, parts: ApiParts): void {
           "not-found",
           "there is no such screenshot; use a name from the exploration's report",
         )
-      return reply.type(reads.screenshot.type).header("cache-control", "private, max-age=3600").send(image)
+      return reply.type(imageTypeOf(name)).header("cache-control", "private, max-age=3600").send(image)
     },
   })
 }

@@ -1,4 +1,5 @@
 import type { Plan } from "../../core/exploration/run.ts"
+import type { Search } from "../../core/exploration/screen.ts"
 import type { ExplorePolicy } from "../../core/model/policy.ts"
 
 export type CheckRequest = {
@@ -25,7 +26,7 @@ export type Site = Pick<ExplorePolicy, "account" | "paths" | "url" | "allow"> & 
 /** Its result is a `Recording`. */
 export type RecordRequest = { readonly kind: "record"; readonly site: Site; readonly steps: number }
 
-/** Its result is a `Run`. Each screenshot is written to `STEP.jpg`. */
+/** Its result is a `Replay`. Each screenshot is written to `STEP.jpg`. */
 export type ReplayRequest = {
   readonly kind: "replay"
   readonly site: Site
@@ -33,6 +34,9 @@ export type ReplayRequest = {
   readonly omitted: readonly number[]
   /** By step: the texts to outline in a screenshot. */
   readonly screenshots: Readonly<Record<number, readonly string[]>>
+  /** It gives the spare steps to the pages whose responses differ from the recorded ones. */
+  readonly fillsSpareSteps: boolean
+  readonly searches: readonly Search[]
   /** It waits longer for each page, in case that a finding came from looking too early. */
   readonly isPatient: boolean
 }

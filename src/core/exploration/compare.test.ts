@@ -2,27 +2,9 @@ import fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { compareRuns } from "./compare.ts"
 import { mask } from "./mask.ts"
+import { complete, page } from "./run.fixture.ts"
 import type { FieldValue, Run, Step, StepResult, Visitor } from "./run.ts"
 
-const page: StepResult = {
-  outcome: "done",
-  path: "/",
-  page: "/",
-  title: "Notes",
-  isFresh: true,
-  hasEffect: true,
-  isSignedOut: false,
-  needsOtherInput: false,
-  requests: [{ endpoint: "GET /", path: "/", isPage: true, status: 200 }],
-  text: ["Notes"],
-  problems: [],
-  links: [],
-  data: [],
-  fields: [],
-  boxes: [],
-  markers: [],
-  entered: [],
-}
 const status = (code: number, endpoint = "GET /") => ({
   requests: [{ endpoint, path: "/", isPage: endpoint === "GET /", status: code }],
 })
@@ -40,7 +22,7 @@ function compare(
   const run = (more: Partial<StepResult>): Run => ({
     observations: [{ ...page, ...more }],
     controls: [],
-    blockedHosts: [],
+    ...complete,
   })
   const candidates = after.map((more) => ({ ...run(more), blockedHosts }))
   const { failures, differences } = compareRuns({ steps, baselines: before.map(run), candidates })
@@ -109,7 +91,7 @@ describe("a saved value that another field no longer holds", () => {
         },
       ],
       controls: [form.key],
-      blockedHosts: [],
+      ...complete,
     })
     return compareRuns({ steps, baselines: [run(typed.value)], candidates: [run("")] }).failures.map(
       ({ rule }) => rule,
@@ -133,7 +115,7 @@ describe("a saved value that another field no longer holds", () => {
         { ...page, fields },
       ],
       controls: [form.key],
-      blockedHosts: [],
+      ...complete,
     })
     const failures = (before: Run, after: Run) =>
       compareRuns({ steps, baselines: [before], candidates: [after] }).failures.map(({ because }) => because)

@@ -1,9 +1,11 @@
-import type { DifferenceGroup, ExplorationFinding, ExplorationReport, Scene } from "../model/exploration.ts"
-import { differencesIn, type Runs, type StepDifferences } from "./differences.ts"
-import { type Failure, hasWritten, momentsOf, type Pair, pageBefore, wasDone } from "./failure.ts"
+import { type ChangedValue, differenceKinds } from "../model/exploration.ts"
+import { type ChangedAreas, visualDifferences } from "./appearance.ts"
+import { unusableControls } from "./control-rules.ts"
+import { differencesIn, type StepDifferences } from "./differences.ts"
+import { type Failure, hasWritten, momentsOf, type Pair } from "./failure.ts"
 import { masked } from "./mask.ts"
-import { stepsToReproduce } from "./reproduction.ts"
 import type { Recording, Run } from "./run.ts"
+import type { Runs } from "./sides.ts"
 import { failuresAt, lostForms } from "./step-rules.ts"
 import { failuresOfValues } from "./value-rules.ts"
 
@@ -14,23 +16,28 @@ export type Comparison = {
   readonly end: number
 }
 
-const [maxFindings, maxGroups, maxChanges, maxScreenshots, maxRequests] = [20, 30, 12, 60, 1_000]
+export const maxFindings = 20
+const maxScreenshots = 60
 
-/** The first baseline is the recording. */
-export function compareRuns(runs: Runs): Comparison {
+export function compareRuns(runs: Runs, areas: ChangedAreas = new Map()): Comparison {
   const { steps, baselines, candidates } = runs
-  const [first, ...others] = baselines.flatMap((baseline) =>
-    candidates.map((candidate) => ({
-      baseline,
-      failures: failuresIn({ steps, baseline, candidate }, baselines[0]?.controls ?? []),
-    })),
+  const pairs = baselines.flatMap((baseline) =>
+    candidates.map((candidate) => {
+      const failures = failuresIn({ steps, baseline, candidate, recorded: baselines[0] ?? baseline })
+      return { baseline, failures, keys: new Set(failures.map(keyOf)) }
+    }),
   )
-  const keyOf = ({ rule, subject }: Failure): string => `${rule} ${subject}`
-  const repeated = (first?.failures ?? []).filter((failure) =>
-    others.every(
-      ({ baseline, failures }) =>
-        failures.some((other) => keyOf(other) === keyOf(failure)) ||
-        (failure.rule === "form" && baseline.observations[failure.step]?.outcome === "omitted"),
+  const omits = (run: Run | undefined, { step }: Failure): boolean =>
+    run?.observations[step]?.outcome === "omitted"
+  // The recording has left the spare steps out, and later runs leave out the submission of a lost form.
+  const repeated = [
+    ...(pairs[0]?.failures ?? []),
+    ...(pairs[candidates.length]?.failures.filter((failure) => omits(baselines[0], failure)) ?? []),
+  ].filter((failure) =>
+    pairs.every(
+      ({ baseline, keys }) =>
+        keys.has(keyOf(failure)) ||
+        ((failure.rule === "form" || baseline === baselines[0]) && omits(baseline, failure)),
     ),
   )
   const division = Math.min(
@@ -42,19 +49,31 @@ export function compareRuns(runs: Runs): Comparison {
     keyOf,
   )
   const failures = [...earliest.values()].flatMap((same) => same.slice(0, 1))
-  const differences = differencesIn(runs, division).filter(
-    ({ step }) => !failures.some(({ shownAt }) => shownAt === step),
-  )
+  const ofText = differencesIn(runs, division)
+  // The third run inspects only the pages with findings.
+  const firstTwo = { steps, baselines: baselines.slice(0, 2), candidates: candidates.slice(0, 2) }
+  const visual = visualDifferences(firstTwo, division, {
+    areas,
+    changedTexts: new Set(ofText.flatMap(({ step, otherSteps }) => [step, ...otherSteps])),
+    reported: new Set(failures.flatMap(({ search }) => (search ? `obstacle ${search.id}` : []))),
+  })
+  const rank = ({ kind }: ChangedValue): number => differenceKinds.indexOf(kind)
+  const differences = [...ofText, ...visual]
+    .filter(({ step }) => !failures.some(({ shownAt, marked }) => shownAt === step && !marked))
+    .map((group) => ({ ...group, changes: group.changes.toSorted((a, b) => rank(a) - rank(b)) }))
+    .sort((a, b) => Math.min(...a.changes.map(rank)) - Math.min(...b.changes.map(rank)))
   return { failures, differences, end: Math.min(steps.length, division + 1) }
 }
 
-function failuresIn(pair: Pair, recordedControls: readonly string[]): readonly Failure[] {
+const keyOf = ({ rule, subject }: Failure): string => `${rule} ${subject}`
+
+function failuresIn(pair: Pair): readonly Failure[] {
   const moments = momentsOf(pair)
   const immediate = moments.flatMap((moment) => failuresAt(moment, pair))
   const isExplained = ({ step }: Failure): boolean =>
     immediate.some((cause) => cause.step === step && cause.divides)
   const ofValues = failuresOfValues(moments, pair.candidate).filter((failure) => !isExplained(failure))
-  return [...immediate, ...ofValues, ...lostForms(pair, recordedControls)]
+  return [...immediate, ...unusableControls(moments, pair), ...ofValues, ...lostForms(pair)]
 }
 
 /** The writes that the new release could not be made to do. Without them, the previous release has the same data again. */
@@ -80,90 +99,13 @@ export function screenshotsFor(
       .trim()
   const wanted = [
     ...differences
+      .filter(({ marked }) => !marked)
       .map(({ step, changes }) => [step, changes.slice(0, 5).map((change) => change[side])] as const)
       .slice(0, maxScreenshots),
-    ...failures.slice(0, maxFindings).map(({ shownAt, evidence = "" }) => [shownAt, [evidence]] as const),
+    ...failures
+      .filter(({ marked }) => !marked)
+      .slice(0, maxFindings)
+      .map(({ shownAt, evidence = "" }) => [shownAt, [evidence]] as const),
   ]
   return Object.fromEntries(wanted.map(([step, lines]) => [step, lines.map(visiblePart).filter(Boolean)]))
-}
-
-/** `screenshotOf`: the name of a screenshot, if it was taken. */
-export function reportOf(
-  recording: Recording,
-  candidate: Run,
-  { failures, differences, end }: Comparison,
-  screenshotOf: (side: "before" | "after", step: number) => string | undefined,
-): ExplorationReport {
-  const {
-    plan: { steps },
-    run,
-    signIn,
-    submittedForms,
-  } = recording
-  const pageAt = (step: number): string => {
-    const isInput = ["press", "submit"].includes(steps[step]?.action.kind ?? "")
-    const { page = "" } = (isInput ? pageBefore(steps, run, step) : run.observations[step]) ?? {}
-    return page.startsWith("/") ? page : "/"
-  }
-  const sceneOf = (shownAt: number, cause: number, page: string): Scene => ({
-    page,
-    steps: stepsToReproduce(steps, run, shownAt, cause),
-    before: screenshotOf("before", shownAt),
-    after: screenshotOf("after", shownAt),
-  })
-  const byEntry = Map.groupBy(failures, ({ rule, step }) => `explore ${rule} ${pageAt(step)}`)
-  const findings = [...byEntry].slice(0, maxFindings).flatMap(([entry, [failure, ...others]]) => {
-    if (!failure) return []
-    const { rule, step, shownAt } = failure
-    const more = others.length > 0 ? ` (and ${others.length} more of this kind)` : ""
-    return [
-      {
-        rule,
-        entry,
-        because: `on ${pageAt(step)}, ${failure.because}${more}`,
-        ...sceneOf(shownAt, step, pageAt(step)),
-      },
-    ]
-  })
-  const groupOf = ({ step, changes, otherSteps }: StepDifferences): DifferenceGroup => {
-    const [page = "", ...otherPages] = new Set(
-      [step, ...otherSteps].map((at) => run.observations[at]?.page ?? ""),
-    )
-    return {
-      ...sceneOf(step, step, page),
-      changes: changes.slice(0, maxChanges),
-      omittedChanges: Math.max(0, changes.length - maxChanges),
-      otherPages,
-    }
-  }
-  const compared = candidate.observations.slice(0, end).filter(wasDone)
-  const recorded = run.observations.filter(wasDone).length
-  const refused = [
-    ...recording.refusedForms,
-    ...stepsToOmit(recording, candidate).filter((step) => step < end),
-  ]
-  const requests = compared.flatMap((one) =>
-    one.requests.map(({ endpoint, path }) => `${endpoint.split(" ")[0]} ${path.split("?")[0]}`),
-  )
-  return {
-    summary: {
-      findings: findings.map(({ rule, entry, because }): ExplorationFinding => ({ rule, entry, because })),
-      differences: differences.length,
-      comparedSteps: compared.length,
-      skippedSteps: Math.max(0, recorded - compared.length),
-      signIn,
-    },
-    findings,
-    differences: differences.slice(0, maxGroups).map(groupOf),
-    pages: [...new Set(compared.map(({ page }) => page))].filter((page) => page.startsWith("/")).sort(),
-    submittedForms,
-    refusedForms: refused.flatMap((step) => {
-      const { action } = steps[step] ?? {}
-      return action?.kind === "submit"
-        ? [{ page: pageAt(step), fields: action.fields.map(({ label, name }) => label || name).slice(0, 8) }]
-        : []
-    }),
-    requests: [...new Set(requests)].slice(0, maxRequests),
-    blockedHosts: candidate.blockedHosts,
-  }
 }

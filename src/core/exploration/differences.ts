@@ -1,35 +1,30 @@
-import { type ChangedValue, differenceKinds } from "../model/exploration.ts"
+import type { ChangedValue } from "../model/exploration.ts"
 import { hasFailed, pageBefore, quoted, wasDone } from "./failure.ts"
 import { mask, withoutMarkers, withoutNumbers } from "./mask.ts"
-import type { Box, Run, Step, StepResult } from "./run.ts"
-
-/** All runs of both releases. */
-export type Runs = {
-  readonly steps: readonly Step[]
-  readonly baselines: readonly Run[]
-  readonly candidates: readonly Run[]
-}
+import type { Run, StepResult } from "./run.ts"
+import type { MarkedScreens } from "./screen.ts"
+import { type Runs, type Sides, sidesAt } from "./sides.ts"
 
 /** The changes that first show at one step, and the later steps that show some of them again. */
 export type StepDifferences = {
   readonly step: number
   readonly changes: readonly ChangedValue[]
   readonly otherSteps: readonly number[]
+  /** Present for changes of a screen. Its pictures are shown instead of screenshots. */
+  readonly marked?: MarkedScreens | undefined
+  /** Many others of its kind are larger, so it is only counted. */
+  readonly isMinor?: boolean | undefined
 }
 
-type Sides = readonly [before: readonly StepResult[], after: readonly StepResult[]]
 type Kind = "text" | "data" | "link"
 
 const maxLinesToPair = 80
-const maxLayoutGroups = 3
-const minShiftPixels = 12
 
-/** The differences before step `end` that every run of one release has and no run of the other. Numbers come first. */
+/** The differences in text and data before step `end` that every run of one release has and no run of the other. */
 export function differencesIn(runs: Runs, end: number): readonly StepDifferences[] {
   const groups = new Map<number, { step: number; changes: ChangedValue[]; otherSteps: number[] }>()
   const firstSteps = new Map<string, number>()
   const noise = varyingLines(runs)
-  let layoutGroups = 0
   for (let step = 0; step < end; step++) {
     const sides = sidesAt(runs, step)
     const add = (change: ChangedValue, key: string): void => {
@@ -45,26 +40,8 @@ export function differencesIn(runs: Runs, end: number): readonly StepDifferences
       ({ kind, before }) => kind !== "number" || !noise.has(withoutNumbers(before)),
     ))
       add(change, withoutNumbers(withoutMarkers(`${change.before}\n${change.after}`)))
-    const moved =
-      sides && !groups.has(step) && layoutGroups < maxLayoutGroups ? changedLayout(sides) : undefined
-    if (!moved) continue
-    add(moved.change, moved.name)
-    if (groups.has(step)) layoutGroups++
   }
-  const rank = ({ kind }: ChangedValue): number => differenceKinds.indexOf(kind)
   return [...groups.values()]
-    .map((group) => ({ ...group, changes: group.changes.toSorted((a, b) => rank(a) - rank(b)) }))
-    .sort((a, b) => Math.min(...a.changes.map(rank)) - Math.min(...b.changes.map(rank)))
-}
-
-function sidesAt({ baselines, candidates }: Runs, step: number): Sides | undefined {
-  const of = (runs: readonly Run[]): readonly StepResult[] =>
-    runs.flatMap((run) => run.observations[step] ?? [])
-  const sides = [of(baselines), of(candidates)] as const
-  // A third run may end early, but a step that has only one of two runs would not have repeated.
-  const isComplete = (side: readonly StepResult[]): boolean =>
-    side.length >= Math.min(2, candidates.length) && side.every(wasDone)
-  return sides.every(isComplete) ? sides : undefined
 }
 
 function missingControl({ steps, baselines, candidates }: Runs, step: number): readonly ChangedValue[] {
@@ -142,7 +119,13 @@ function changedLines([before, after]: Sides): readonly ChangedValue[] {
   const [text = [], data = [], links = []] = (["text", "data", "link"] as const).map((kind) => {
     const [old, own] = [before.map((one) => linesOf(one, kind)), after.map((one) => linesOf(one, kind))]
     const isComparable = (line: string): boolean => kind !== "data" || isKnownToAll(line, [...old, ...own])
-    return paired(kind, surplus(old, own).filter(isComparable), surplus(own, old).filter(isComparable))
+    // With one run of the previous release, only the runs of the new one show which lines vary.
+    const varying = old.length < own.length ? surplus(own.slice(0, 1), own.slice(1)) : []
+    const changes = paired(kind, surplus(old, own).filter(isComparable), [
+      ...varying,
+      ...surplus(own, old).filter(isComparable),
+    ])
+    return changes.filter(({ after }) => varying.length === 0 || (after !== "" && !varying.includes(after)))
   })
   const isAboutOrder = ({ before, after }: ChangedValue): boolean =>
     (before || after).startsWith("Order of entries")
@@ -191,27 +174,4 @@ function resemblance(a: string, b: string): number {
   while (start < shorter && a[start] === b[start]) start++
   while (start + end < shorter && a.at(-1 - end) === b.at(-1 - end)) end++
   return (start + end) / Math.max(a.length, b.length)
-}
-
-/** The first element that has another place, size or style in every pair of runs. */
-function changedLayout([before, after]: Sides):
-  | { readonly name: string; readonly change: ChangedValue }
-  | undefined {
-  const differs = (a: Box | undefined, b: Box | undefined): boolean =>
-    a !== undefined &&
-    b !== undefined &&
-    (a.style !== b.style ||
-      a.bounds.some((value, at) => Math.abs(value - (b.bounds[at] ?? 0)) >= minShiftPixels))
-  for (const { name } of before[0]?.boxes ?? []) {
-    const boxesIn = (side: readonly StepResult[]) =>
-      side.map(({ boxes }) => boxes.find((box) => box.name === name))
-    const [old, own] = [boxesIn(before), boxesIn(after)]
-    const [[a], [b]] = [old, own]
-    const isSteady = !old.some((box) => differs(box, a)) && !own.some((box) => differs(box, b))
-    if (!a || !b || !isSteady || !old.every((one) => own.every((other) => differs(one, other)))) continue
-    const describe = ({ bounds: [x, y, width, height], style }: Box): string =>
-      `${name}: ${a.style === b.style ? `${width}×${height} at ${x},${y}` : style}`
-    return { name, change: { kind: "layout", before: describe(a), after: describe(b) } }
-  }
-  return undefined
 }

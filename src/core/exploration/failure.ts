@@ -1,8 +1,15 @@
 import type { ExplorationRule } from "../model/exploration.ts"
 import type { Run, SeenRequest, Step, StepResult } from "./run.ts"
+import type { MarkedScreens, Search } from "./screen.ts"
 
 /** One run of each release, of the same steps. A repetition may end early. */
-export type Pair = { readonly steps: readonly Step[]; readonly baseline: Run; readonly candidate: Run }
+export type Pair = {
+  readonly steps: readonly Step[]
+  readonly baseline: Run
+  readonly candidate: Run
+  /** The first run of the previous release, which has taken all steps but the spare ones. */
+  readonly recorded: Run
+}
 
 /** One step that both runs of a pair have carried out. */
 export type Moment = Step & {
@@ -24,6 +31,10 @@ export type Failure = {
   readonly divides: boolean
   /** Text to outline in the screenshots. */
   readonly evidence?: string | undefined
+  /** Present if an inspection has found it. Its pictures are shown instead of screenshots. */
+  readonly marked?: MarkedScreens | undefined
+  /** It is no failure if this search succeeds. */
+  readonly search?: Search | undefined
 }
 
 export const wasDone = (observation: StepResult | undefined): observation is StepResult =>

@@ -1,4 +1,5 @@
 // The record of one run of the explorer. The browser's process imports only these types.
+import type { Menu, Obstacle, Screen, Search } from "./screen.ts"
 
 /** A link, button, form or field, described by the features through which another release's is recognized. */
 export type Control = {
@@ -29,6 +30,8 @@ export type Submission = {
   readonly fields: readonly Control[]
   readonly purpose: "sign-up" | "sign-in" | "data"
   readonly attempt: Attempt
+  /** Its texts are long enough to wrap. */
+  readonly isLong?: boolean | undefined
 }
 
 /** No action holds a generated identifier: `step` names the step of the same run that shows it. */
@@ -38,8 +41,18 @@ export type Action =
   | { readonly kind: "follow"; readonly step: number; readonly link: Control }
   | { readonly kind: "press"; readonly button: Control }
   | Submission
+  /** A place for a page whose response differs between the releases. */
+  | { readonly kind: "spare" }
 
-export type Step = { readonly visitor: Visitor; readonly action: Action }
+export type Step = {
+  readonly visitor: Visitor
+  readonly action: Action
+  /**
+   * Present if the page is then looked at on a desktop and on a phone, also with each of these menus open.
+   * `changesPage`: the page is different afterwards, as when a menu closes with the change of width.
+   */
+  readonly inspection?: { readonly menus: readonly Menu[]; readonly changesPage: boolean } | undefined
+}
 
 export type SeenRequest = {
   /** The method and the address without identifiers. */
@@ -61,12 +74,6 @@ export type FieldValue = {
   readonly isChoice?: true | undefined
 }
 
-export type Box = {
-  readonly name: string
-  readonly bounds: readonly number[]
-  readonly style: string
-}
-
 /** The requests that a step caused, and the page after it. */
 export type StepResult = {
   /** `substituted`: another control stood in. `omitted`: the run was told to leave the step out. */
@@ -77,6 +84,8 @@ export type StepResult = {
   /** The page was loaded anew with GET, so it shows what the server has stored. */
   readonly isFresh: boolean
   readonly hasEffect: boolean
+  /** The page opened a window or one of the browser's dialogs, or started a download. */
+  readonly hasOtherEffect: boolean
   /** The page shows the form through which this run has tried to sign in. */
   readonly isSignedOut: boolean
   readonly requests: readonly SeenRequest[]
@@ -92,7 +101,14 @@ export type StepResult = {
   /** The values in JSON responses and the lines of downloads. */
   readonly data: readonly string[]
   readonly fields: readonly FieldValue[]
-  readonly boxes: readonly Box[]
+  /** It has a visible heading, control or image. */
+  readonly hasElements: boolean
+  /** Empty unless the step has an inspection. */
+  readonly screens: readonly Screen[]
+  /** The texts and controls that have appeared on the same page. */
+  readonly revealed: readonly string[]
+  /** Why the button of a form could not be pressed after the form was filled in. The outcome is then `missing`. */
+  readonly obstacle?: Obstacle | undefined
   /** The markers anywhere in the document or its responses. */
   readonly markers: readonly string[]
   /** The values that a submission changed. */
@@ -107,6 +123,16 @@ export type Run = {
   /** The keys of all controls that it met. */
   readonly controls: readonly string[]
   readonly blockedHosts: readonly string[]
+  /** The searches that have found another way to their control. */
+  readonly otherWays: readonly Search[]
+  readonly isOutOfTime: boolean
+}
+
+/** A link that the recording had no step for, and has only requested. `outline`: hashes of parts of the response. */
+export type SurveyedLink = {
+  readonly step: number
+  readonly link: Control
+  readonly outline: readonly number[]
 }
 
 /** The steps that other runs repeat. */
@@ -116,7 +142,12 @@ export type Plan = {
   /** Endpoints that have responded, and those that keep their requests open. */
   readonly endpoints: readonly string[]
   readonly streams: readonly string[]
+  /** Every run requests these links before the step `at`, which is the first spare one. */
+  readonly survey: { readonly at: number; readonly links: readonly SurveyedLink[] }
 }
+
+/** `steps`: those of the plan, with the pages that were chosen for the spare ones. */
+export type Replay = { readonly run: Run; readonly steps: readonly Step[] }
 
 export type Recording = {
   readonly plan: Plan
@@ -125,4 +156,6 @@ export type Recording = {
   readonly submittedForms: number
   /** The last step that tried each. */
   readonly refusedForms: readonly number[]
+  /** The kinds of page and the forms that it met, and had no step or no time for. */
+  readonly untried: readonly (Pick<Control, "kind" | "key" | "label"> & { readonly page: string })[]
 }

@@ -45,5 +45,5 @@ function explored(
   }
 }
 
-/** The time for a recording. A replay may take twice as long, and a whole exploration ten times. */
-export const recordingTime = ({ steps }: Pick<ExplorePolicy, "steps">): number => Math.max(steps, 100) * 900
+/** The time for a recording. A replay may take half as long again, and a whole exploration five times. */
+export const recordingTime = ({ steps }: Pick<ExplorePolicy, "steps">): number => Math.max(steps, 100) * 1_800

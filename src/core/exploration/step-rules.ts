@@ -16,7 +16,7 @@ type RuleFailure = Omit<Failure, "step" | "shownAt" | "divides"> & Partial<Pick<
 
 /** The failures that can be seen at the step that causes them. */
 export const failuresAt = (moment: Moment, pair: Pair): readonly Failure[] =>
-  [failedRequests, scriptErrors, brokenPage, deadButton, lostSignIn]
+  [failedRequests, scriptErrors, brokenPage, deadButton, lostReveal, lostSignIn]
     .flatMap((rule) => rule(moment, pair))
     .map((found) => ({ step: moment.index, shownAt: moment.index, divides: false, ...found }))
 
@@ -87,8 +87,8 @@ const maxGarbledLength = 60
 
 function brokenPage({ before, after }: Moment): readonly RuleFailure[] {
   if (after.requests.some((request) => request.isPage && hasFailed(request))) return []
-  const isBlank = ({ text, boxes, data }: Moment["after"]): boolean =>
-    text.length + boxes.length + data.length === 0
+  const isBlank = ({ text, hasElements, data }: Moment["after"]): boolean =>
+    text.length + data.length === 0 && !hasElements
   if (isBlank(after) && !isBlank(before))
     return [{ rule: "page", subject: "blank", because: "the page is blank" }]
   const hasReplacedText = before.text.some((line) => !after.text.includes(line))
@@ -118,6 +118,28 @@ function deadButton(
   return [{ rule: "button", subject: key, because, divides: hasWritten(before), evidence: label }]
 }
 
+/** The control still changes something, such as a class, but its menu, panel or dialog does not appear. */
+function lostReveal(
+  { action, before, after, index }: Moment,
+  { steps, baseline, candidate }: Pair,
+): readonly RuleFailure[] {
+  const control = action.kind === "press" ? action.button : action.kind === "follow" ? action.link : undefined
+  const [old, own] = [pageBefore(steps, baseline, index), pageBefore(steps, candidate, index)]
+  if (!control || after.outcome !== "done" || !after.hasEffect || !wasDone(old) || !wasDone(own)) return []
+  const hasOtherResult =
+    after.revealed.length > 0 || after.hasOtherEffect || after.isFresh || after.path !== own.path
+  // A failed request is the cause, and a message about a write is not what the control is for.
+  if (hasOtherResult || after.requests.some(hasFailed) || hasWritten(before)) return []
+  // A panel may now be open from the start, and a label that only changes, as to "Copied", reveals nothing.
+  const shown = [...own.text, control.label].join("\n")
+  const lost = before.revealed.filter((part) => !shown.includes(part))
+  const [first] = lost
+  const hasGrown = before.text.length > old.text.length || before.revealed.length > 2
+  if (first === undefined || !hasGrown || lost.length * 2 <= before.revealed.length) return []
+  const because = `the ${control.kind} ${quoted(control.label || control.name || "without a label")} no longer shows ${quoted(first)}`
+  return [{ rule: "button", subject: control.key, because, evidence: control.label }]
+}
+
 function lostSignIn(moment: Moment, pair: Pair): readonly RuleFailure[] {
   const { action, before, after } = moment
   if (!after.isSignedOut || before.isSignedOut || after.needsOtherInput || !hasEntered(moment, pair))
@@ -128,11 +150,8 @@ function lostSignIn(moment: Moment, pair: Pair): readonly RuleFailure[] {
 }
 
 /** A form that has saved something counts as lost only if nothing new could have taken its place. */
-export function lostForms(
-  { steps, baseline, candidate }: Pair,
-  recorded: readonly string[],
-): readonly Failure[] {
-  const known = new Set([...baseline.controls, ...recorded])
+export function lostForms({ steps, baseline, candidate, recorded }: Pair): readonly Failure[] {
+  const known = new Set([...baseline.controls, ...recorded.controls])
   if (candidate.controls.some((key) => !known.has(key))) return []
   return steps.flatMap(({ action }, step) => {
     const [before, after] = [baseline.observations[step], candidate.observations[step]]

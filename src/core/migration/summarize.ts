@@ -57,6 +57,9 @@ export function summarizeTrial(evidence: TrialEvidence, maxLock: Duration): Migr
   const gaps = [
     ...evidence.gaps,
     ...(replay && "failure" in replay ? [`the previous release was not replayed: ${replay.failure}`] : []),
+    ...(replay && "findings" in replay && replay.cutShort?.by === "time"
+      ? ["the replay of the previous release ran out of time"]
+      : []),
   ]
   const untouched = databases.filter(isUnchanged).map(({ name }) => name)
   const isBroken = findings.some(({ rule }) => rule === "breaks" || rule === "replay")

@@ -22,10 +22,12 @@ export type ExplorationSpec = {
 
 /** The ways in which something worked and no longer does. */
 export const explorationRules = {
+  start: "Failed start",
   request: "Failed request",
   script: "Script error",
   page: "Broken page",
   button: "Button without effect",
+  control: "Unusable control",
   form: "Lost form",
   unsaved: "Value not saved",
   altered: "Value altered",
@@ -50,8 +52,12 @@ export type ExplorationSummary = {
   readonly comparedSteps: number
   /** The steps that depend on something that no longer works. */
   readonly skippedSteps: number
-  /** `none`: the explorer met no form with a password. */
+  /** `none`: the explorer met no form for signing up or in. */
   readonly signIn: "succeeded" | "failed" | "none"
+  /** The limit that ended it early, and how many kinds of page and forms it has met and not tried. */
+  readonly cutShort?:
+    | { readonly by: "time" | "steps"; readonly pages: number; readonly forms: number }
+    | undefined
 }
 
 /** A place in the application, with the way to it and the names of its screenshots. */
@@ -60,10 +66,14 @@ export type Scene = {
   readonly steps: readonly string[]
   readonly before?: string | undefined
   readonly after?: string | undefined
+  readonly isPhone?: true | undefined
 }
 
+/** Differences that probably look broken. */
+export const flawKinds = ["obstacle", "overlap", "cut-off", "sideways"] as const
+
 /** In the order in which they are shown. */
-export const differenceKinds = ["number", "text", "data", "link", "layout"] as const
+export const differenceKinds = [...flawKinds, "number", "text", "data", "link", "layout", "picture"] as const
 
 /** `before` or `after` is empty for something that was added or removed. */
 export type ChangedValue = {
@@ -88,6 +98,13 @@ export type ExplorationReport = {
   readonly submittedForms: number
   /** Forms that refused every attempt, so that nothing behind them was explored. */
   readonly refusedForms: readonly { readonly page: string; readonly fields: readonly string[] }[]
+  /** What `summary.cutShort` counts. Absent in the reports of older agents. */
+  readonly leftOut?:
+    | {
+        readonly pages: readonly string[]
+        readonly forms: readonly { readonly page: string; readonly label: string }[]
+      }
+    | undefined
   /** The method and path of each distinct request. */
   readonly requests: readonly string[]
   /** Other hosts whose scripts or styles the pages asked for in vain. */

@@ -1,4 +1,4 @@
-import { describeExploration } from "../exploration/describe.ts"
+import { describeCut, describeExploration } from "../exploration/describe.ts"
 import { type QueuedFinding, queuedFinding } from "../model/queued-checks.ts"
 import type { Application } from "../state/application.ts"
 import type { Exploration } from "../state/exploration.ts"
@@ -24,5 +24,6 @@ export function explorationFindings(app: Application, rollout: Rollout): readonl
 
 export function explorationGaps(app: Application, rollout: Rollout): readonly string[] {
   const result = explorationOf(app, rollout)?.result
-  return result?.kind === "skipped" ? [describeExploration(result)] : []
+  if (result?.kind === "skipped") return [describeExploration(result)]
+  return result?.cutShort ? [`only partly explored, because ${describeCut(result.cutShort)}`] : []
 }

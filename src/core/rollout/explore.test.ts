@@ -82,6 +82,16 @@ it("explores a release once, beside production's, with stand-ins and before anyt
     expect(text).toContain("explored in 90 steps: no finding, 2 visible changes")
 })
 
+it("says why an exploration is waiting, and for how long at most", () => {
+  const { world, jobs } = exploring()
+  const conditions = [
+    { kind: "job-queued", job: jobs()[0]?.id ?? "", message: "it is number 2 in the queue" } as const,
+  ]
+  const status = statusOf({ app: world.state, conditions, at: world.now + 300_000 })
+  expect(status.sentence).toContain("is waiting to be explored: it is number 2 in the queue.")
+  expect(status.action).toMatch(/waits at most 9m \d+s longer/)
+})
+
 describe("a finding", () => {
   it("is accepted once for all regions", () => {
     const { world, end, live, active } = exploring()
@@ -173,6 +183,11 @@ describe("a gate that asks only when something has changed", () => {
     ["3 visible changes", explored({ differences: 3 })],
     ["could not sign in", explored({ signIn: "failed" })],
     ["4 steps not compared", explored({ skippedSteps: 4 })],
+    [
+      "the time limit left out 3 pages and 1 form",
+      explored({ cutShort: { by: "time", pages: 3, forms: 1 } }),
+    ],
+    ["explore.steps left out 2 pages", explored({ cutShort: { by: "steps", pages: 2, forms: 0 } })],
     ["not explored", { kind: "failed", because: "no browser" } as const],
   ])("asks once, and says: %s", (words, outcome) => {
     const { end, live, status, notices } = exploring(ifChanged)

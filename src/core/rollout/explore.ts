@@ -24,7 +24,7 @@ import { isHotfix } from "../state/soundness.ts"
 import { haltInQueue } from "./queue-halt.ts"
 import type { QueuedCheck } from "./queued-check.ts"
 
-const timeLimitOf = (explore: ExplorePolicy): number => 10 * recordingTime(explore)
+const timeLimitOf = (explore: ExplorePolicy): number => 5 * recordingTime(explore)
 
 /** Explores a release beside the one in production, before anyone is asked to approve it. */
 export const explorationCheck: QueuedCheck = {

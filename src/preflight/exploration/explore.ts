@@ -1,13 +1,24 @@
-import { existsSync } from "node:fs"
 import { mkdir, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { findBrowser, installBrowser } from "../../browser/find-browser.ts"
 import { readOutput } from "../../browser/run-browser.ts"
-import { compareRuns, reportOf, screenshotsFor, stepsToOmit } from "../../core/exploration/compare.ts"
+import { picturesToCompare } from "../../core/exploration/appearance.ts"
+import { type Comparison, compareRuns, screenshotsFor, stepsToOmit } from "../../core/exploration/compare.ts"
+import {
+  addedSteps,
+  asRecording,
+  stepsToRepeat,
+  withoutInspection,
+} from "../../core/exploration/repetition.ts"
+import { reportOf } from "../../core/exploration/report.ts"
+import type { Rect } from "../../core/exploration/screen.ts"
 import type { ExplorationReport, ExplorationSpec } from "../../core/model/exploration.ts"
 import type { ExplorerOptions } from "../../ports/explorer.ts"
+import { changedAreas, markedExcerpt, readPicture } from "./pictures.ts"
 import { Recordings } from "./recordings.ts"
 import { ReleaseBrowser, type ReleaseBrowserOptions } from "./release-browser.ts"
+
+type ReadImage = () => Promise<Buffer | undefined>
 
 const maxScreenshotBytes = 400_000
 const maxScreenshotsBytes = 8_000_000
@@ -33,55 +44,82 @@ export async function explore(
   if (!recording) {
     report("Exploring the previous release")
     recording = await before.record(baseline)
-    await recordings?.save(baseline, recording, baseline)
+    await recordings?.save(baseline, recording, before.workspace, baseline)
   }
-  const { plan } = recording
-  const recordCandidate = async (): Promise<void> => {
-    if (recordings && !(await recordings.of(candidate)))
-      await recordings.save(candidate, await before.record(candidate), baseline)
-  }
+  // A migration trial runs one release twice, and asks only whether it still works.
+  const plan = candidate.migratedBy
+    ? { ...recording.plan, steps: recording.plan.steps.map(withoutInspection) }
+    : recording.plan
   report(`Repeating its ${plan.steps.length} steps on the new release`)
-  const [first] = await both(
-    after.replay(candidate, { plan, omitted: [], screenshots: {}, isPatient: false }),
-    // The next exploration can make up for it.
-    recordCandidate().catch(() => undefined),
-  )
-  const runs = { steps: plan.steps, baselines: [recording.run], candidates: [first] }
+  const replay = await after.replay(candidate, {
+    ...{ plan, omitted: [], screenshots: {}, searches: [] },
+    ...{ fillsSpareSteps: true, isPatient: false },
+  })
+  const { run: first, steps } = replay
+  const successor = !candidate.migratedBy && asRecording(recording, replay)
+  if (successor && recordings?.folderOf(candidate) !== recordings?.folderOf(baseline))
+    await recordings?.save(candidate, successor, after.workspace, baseline)
+  const runs = { steps, baselines: [recording.run], candidates: [first] }
   const omitted = stepsToOmit(recording, first)
-  let comparison = compareRuns(runs)
+  // After an omitted step, nothing has been compared with the same data yet.
+  const uncompared = [...addedSteps(recording, steps), ...[...steps.keys()].slice(omitted[0] ?? steps.length)]
+  const folders = [before.workspace, after.workspace, ...(recordings ? [recordings.folderOf(baseline)] : [])]
+  const areas = new Map<string, readonly Rect[]>()
+  const compare = async (): Promise<Comparison> => {
+    const earlier = new Map(areas)
+    areas.clear()
+    for (const one of picturesToCompare(runs))
+      areas.set(one.key, earlier.get(one.key)?.length === 0 ? [] : await changedAreas(folders, one))
+    return compareRuns(runs, areas)
+  }
+  let comparison = await compare()
   for (const isPatient of [false, true]) {
     const { failures, differences } = comparison
-    if (failures.length + (isPatient ? 0 : differences.length + omitted.length) === 0) break
+    const unseen = isPatient ? [] : uncompared.filter((step) => step < comparison.end || omitted.length > 0)
+    if (failures.length + unseen.length + (isPatient ? 0 : differences.length) === 0) break
     report(
       isPatient
         ? "Confirming the findings, with more time for each page"
         : "Running both again, to see which differences repeat",
     )
     const wanted = isPatient ? { ...comparison, differences: [] } : comparison
-    const last = Math.max(
-      0,
-      ...failures.flatMap(({ step, shownAt }) => [step, shownAt]),
-      ...wanted.differences.map(({ step }) => step),
-    )
-    // After an omitted step, nothing has been compared with the same data yet.
-    const steps = omitted.length > 0 && !isPatient ? plan.steps : plan.steps.slice(0, last + 1)
-    const request = { plan: { ...plan, steps }, isPatient }
+    const requestFor = (side: "before" | "after") => ({
+      ...{
+        plan: { ...plan, steps: stepsToRepeat(steps, wanted, unseen) },
+        isPatient,
+        fillsSpareSteps: false,
+      },
+      omitted: side === "before" ? omitted : [],
+      searches: side === "after" && isPatient ? failures.flatMap(({ search }) => search ?? []) : [],
+      screenshots: {
+        ...Object.fromEntries(addedSteps(recording, steps).map((step) => [step, []])),
+        ...screenshotsFor(wanted, side),
+      },
+    })
     const [old, own] = await both(
-      before.replay(baseline, { ...request, omitted, screenshots: screenshotsFor(wanted, "before") }),
-      after.replay(candidate, { ...request, omitted: [], screenshots: screenshotsFor(wanted, "after") }),
+      before.replay(baseline, requestFor("before")),
+      after.replay(candidate, requestFor("after")),
     )
-    runs.baselines.push(old)
-    runs.candidates.push(own)
-    comparison = compareRuns(runs)
+    runs.baselines.push(old.run)
+    runs.candidates.push(own.run)
+    comparison = isPatient ? compareRuns(runs, areas) : await compare()
   }
-  const sources = new Map<string, string>()
-  const result = reportOf(recording, first, comparison, (side, step) => {
-    const source = join({ before, after }[side].workspace, `${step}.jpg`)
-    if (!existsSync(source)) return undefined
-    sources.set(`${step}-${side}.jpg`, source)
-    return `${step}-${side}.jpg`
+  const images = new Map<string, ReadImage>()
+  const result = reportOf(recording, runs, comparison, (side, step, marked) => {
+    const name = marked ? `${images.size}-${side}.png` : `${step}-${side}.jpg`
+    images.set(name, async () => {
+      if (!marked)
+        return readOutput(join({ before, after }[side].workspace, `${step}.jpg`), maxScreenshotBytes)
+      const { screen, marks } = marked[side]
+      return markedExcerpt(
+        await readPicture(folders, screen.picture),
+        marks,
+        marks[0] ?? marked.after.marks[0],
+      )
+    })
+    return name
   })
-  return withScreenshots(result, await keepScreenshots(sources, options.screenshotsIn))
+  return withScreenshots(result, await keepScreenshots(images, options.screenshotsIn))
 }
 
 /** Unlike `Promise.all`, it waits for both, so that no environment outlives its folder. */
@@ -92,14 +130,14 @@ async function both<A, B>(a: Promise<A>, b: Promise<B>): Promise<readonly [A, B]
 
 /** Returns the names of those that fit within the limits. */
 async function keepScreenshots(
-  sources: ReadonlyMap<string, string>,
+  images: ReadonlyMap<string, ReadImage>,
   folder: string,
 ): Promise<ReadonlySet<string>> {
   await mkdir(folder, { recursive: true })
   const kept = new Set<string>()
   let bytes = 0
-  for (const [name, source] of sources) {
-    const image = await readOutput(source, maxScreenshotBytes).catch(() => undefined)
+  for (const [name, read] of images) {
+    const image = await read().catch(() => undefined)
     bytes += image?.length ?? 0
     if (!image || bytes > maxScreenshotsBytes) continue
     await writeFile(join(folder, name), image)

@@ -6,7 +6,7 @@ import { createServer } from "node:tls"
 import { processSandbox } from "../../agent/confine.ts"
 import { type BrowserEnvironment, runBrowser } from "../../browser/run-browser.ts"
 import type { RecordRequest, ReplayRequest, Site } from "../../browser/runner/protocol.ts"
-import type { Recording, Run } from "../../core/exploration/run.ts"
+import type { Recording, Replay } from "../../core/exploration/run.ts"
 import { recordingTime } from "../../core/exploration/spec.ts"
 import type { ExplorationSpec, ExploredRelease } from "../../core/model/exploration.ts"
 import { toolPath } from "../../installation/folders.ts"
@@ -33,7 +33,7 @@ export class ReleaseBrowser implements AsyncDisposable {
     this.#options = options
   }
 
-  /** It holds the screenshots of the replays. */
+  /** It holds the screenshots and pictures of all runs. */
   get workspace(): string {
     return join(this.#folder.dir, "browser")
   }
@@ -46,8 +46,8 @@ export class ReleaseBrowser implements AsyncDisposable {
     )
   }
 
-  replay(release: NamedRelease, request: Omit<ReplayRequest, "kind" | "site">): Promise<Run> {
-    return this.#visit(release, 2, (site): ReplayRequest => ({ kind: "replay", site, ...request }))
+  replay(release: NamedRelease, request: Omit<ReplayRequest, "kind" | "site">): Promise<Replay> {
+    return this.#visit(release, 1.5, (site): ReplayRequest => ({ kind: "replay", site, ...request }))
   }
 
   async #visit<Request extends RecordRequest | ReplayRequest>(
@@ -107,9 +107,9 @@ export class ReleaseBrowser implements AsyncDisposable {
 function checked(recording: Recording, { name }: NamedRelease): Recording {
   const { observations } = recording.run
   const hasPage = observations.some(
-    ({ requests, text, boxes, page }) =>
+    ({ requests, text, hasElements, page }) =>
       page.startsWith("/") &&
-      text.length + boxes.length > 0 &&
+      (text.length > 0 || hasElements) &&
       requests.some(({ isPage, status }) => isPage && status === 200),
   )
   if (hasPage) return recording

@@ -10,6 +10,16 @@ import type { Throwaway } from "../throwaway/throwaway.ts"
 
 type Options = { readonly dir: string; readonly url: string; readonly signal: AbortSignal }
 
+/** The release itself has failed, and not its environment or the browser. */
+export class StartFailure extends Error {
+  readonly release: ExploredRelease
+
+  constructor(release: ExploredRelease, message: string) {
+    super(message)
+    this.release = release
+  }
+}
+
 const prepareTimeoutMs = 180_000
 
 /**
@@ -40,7 +50,10 @@ export async function startRelease(
     run: { ...run, start, env: connected(run) },
   })
   const failure = async (id: string, problem: string): Promise<Error> =>
-    new Error(`${problem} in the throwaway environment: ${await failingLine(logPath(dir, id))}`)
+    new StartFailure(
+      release,
+      `${problem} in the throwaway environment: ${await failingLine(logPath(dir, id))}`,
+    )
   for (const [id, owner, commands] of [
     ["prepare", release, `the release or seed command of ${name}`],
     ["migrate", release.migratedBy, "the new release command"],

@@ -3,6 +3,7 @@ import { dirname, join, resolve } from "node:path"
 import { comparisonReport } from "../../../web/comparison-report.tsx"
 import { findBrowser, installBrowser } from "../../browser/find-browser.ts"
 import { describeExploration } from "../../core/exploration/describe.ts"
+import { reportOfFailedStart } from "../../core/exploration/report.ts"
 import { type Built, explorationSpec } from "../../core/exploration/spec.ts"
 import { type ExplorationReport, explorationRules } from "../../core/model/exploration.ts"
 import { memoryNeeded } from "../../core/model/job-memory.ts"
@@ -13,7 +14,9 @@ import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { lackOfMemory } from "../../lib/free-memory.ts"
 import { line, print, safe } from "../../lib/terminal.ts"
+import { imageTypeOf } from "../../ports/explorer.ts"
 import { explore } from "../../preflight/exploration/explore.ts"
+import { StartFailure } from "../../preflight/exploration/start-release.ts"
 import { unreachableVariables } from "../../preflight/throwaway/declared-services.ts"
 import { throwawayFolder } from "../../preflight/throwaway/folder.ts"
 import { Builds } from "../../preflight/throwaway/runner/builds.ts"
@@ -46,7 +49,8 @@ export async function compare(baseName: string, headName: string, options: Compa
   const baseline = await build(base, policies.base, place)
   const candidate = head.id === base.id ? baseline : await build(head, policies.head, place)
   const screenshotsIn = join(temporary.dir, "screenshots")
-  const report = await explore(explorationSpec(candidate, baseline, policies.explore), {
+  const spec = explorationSpec(candidate, baseline, policies.explore)
+  const report = await explore(spec, {
     artifactsIn: temporary.dir,
     engine: place.engine,
     hidden: [resolve(policies.head.build.root ?? "."), dataDir()],
@@ -54,17 +58,20 @@ export async function compare(baseName: string, headName: string, options: Compa
     report: progress,
     signal: new AbortController().signal,
   }).catch((error: unknown) => {
+    if (error instanceof StartFailure && error.release.run === spec.candidate.run && head.id !== base.id)
+      return reportOfFailedStart(error.message)
     throw new Stop(
       exit.undecided,
       `nothing was compared, because ${errorText(error)}. See docs/analysis/exploration.md`,
     )
   })
   const accepted = report.findings
+    .filter(({ rule }) => rule !== "start")
     .map(({ entry }) => entry)
     .filter((entry) => policies.explore.accept.includes(entry))
   const sentence = describeExploration({ kind: "explored", ...report.summary })
   const imageUrl = (name: string): string =>
-    `data:image/jpeg;base64,${readFileSync(join(screenshotsIn, name), "base64")}`
+    `data:${imageTypeOf(name)};base64,${readFileSync(join(screenshotsIn, name), "base64")}`
   writeFileSync(
     options.report,
     comparisonReport({ app: policies.head.app, base, head, sentence, report, accepted, imageUrl }),
@@ -153,8 +160,8 @@ function printReport(
     )
     for (const [at, step] of steps.entries()) line(`  ${at + 1}. ${step}`)
   }
-  for (const { page, changes } of differences.slice(0, printedGroups)) {
-    line(`Looks different: ${page}`, "wait")
+  for (const { page, changes, isPhone } of differences.slice(0, printedGroups)) {
+    line(`Looks different: ${page}${isPhone ? " on a phone" : ""}`, "wait")
     for (const { before, after } of changes.slice(0, printedChanges)) {
       if (before !== "") line(`  - ${before}`)
       if (after !== "") line(`  + ${after}`)

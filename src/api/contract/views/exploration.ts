@@ -6,6 +6,7 @@ export {
   type DifferenceGroup,
   type ExplorationReport,
   explorationRules,
+  flawKinds,
   type Scene,
 } from "../../../core/model/exploration.ts"
 

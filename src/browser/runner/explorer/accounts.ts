@@ -61,7 +61,7 @@ export class Accounts {
       const { view } = walker
       this.#notice(walker, view)
       if (this.has(purpose) || steps === maxSearchSteps) return
-      const step = this.#journey.views.lastIndexOf(view)
+      const step = this.#journey.lastStepOf(walker.visitor)
       for (const link of view.links) links.set(link.control.key, [link, step])
       const candidates = [...links.values(), ...view.buttons.map((button) => [button, step] as const)]
       const patterns = purpose === "sign-up" ? [hints.signUp, hints.signIn] : [hints.signIn]
@@ -105,14 +105,28 @@ export class Accounts {
   }
 }
 
-/** Whether the request that a submission sent was answered with an error. */
-export const hasFailed = ({ requests }: StepResult): boolean =>
+/** Whether a submission could not be sent, or was refused with an error. */
+export const hasFailed = ({ outcome, requests }: StepResult): boolean =>
+  outcome === "missing" ||
   requests.some(({ endpoint, status }) => !endpoint.startsWith("GET ") && (status === 0 || status >= 400))
+
+/** A password may also protect a note, or belong to a mail server's settings. */
+export function isAboutAccount(form: Form, view: View): boolean {
+  const [passwords, texts] = [passwordsIn(form), form.fields.filter(isText)]
+  if (passwords.length !== 1) return passwords.length > 1
+  const words = `${view.page} ${view.title} ${form.control.address} ${form.label}`.toLowerCase()
+  if (hints.signIn.test(words) || hints.signUp.test(words)) return true
+  const asksForMore = form.fields.some(({ type }) =>
+    ["textarea", "editor", "file", "number", "url"].includes(type),
+  )
+  const namesUser = texts.some(({ control }) => hints.account.test(wordsOf(control)))
+  return !asksForMore && !hints.connection.test(form.control.name) && (texts.length <= 1 || namesUser)
+}
 
 function purposesOf(form: Form, view: View): readonly Purpose[] {
   const passwords = passwordsIn(form)
   const texts = form.fields.filter(isText)
-  if (passwords.length === 0) return []
+  if (!isAboutAccount(form, view)) return []
   if (passwords.length > 1) return texts.length > 0 ? ["sign-up"] : []
   const offers = form.buttons.map((button) =>
     hints.signUp.test(wordsOf({ ...form.control, ...button, address: "" })),

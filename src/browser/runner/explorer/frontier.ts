@@ -1,6 +1,15 @@
 import type { Action, Control } from "../../../core/exploration/run.ts"
 import { hasMarker } from "./values.ts"
-import { controlsIn, type Form, isText, type Located, passwordsIn, type View, wordsOf } from "./view.ts"
+import {
+  controlsIn,
+  type Form,
+  isText,
+  kindOf,
+  type Located,
+  passwordsIn,
+  type View,
+  wordsOf,
+} from "./view.ts"
 import { hints } from "./vocabulary.ts"
 
 /** The way to a state of a page: an address, and the buttons to press there. */
@@ -22,6 +31,7 @@ export type Task = {
 
 /** About five buttons of one family that have led nowhere, such as the options of a list. */
 const maxFatigueOfButtons = 3.9
+const minWorthToReturn = 10.5
 
 /** The controls that remain to be tried, and the choice of the next. */
 export class Frontier {
@@ -29,17 +39,34 @@ export class Frontier {
   readonly #seen = new Set<string>()
   /** By family: how little its members have led to. */
   readonly #fatigue = new Map<string, number>()
+  /** The addresses and the kinds of the pages that were visited. */
+  readonly #visited = new Set<string>()
+  /** By the pattern of their addresses: how many links in a row have led to a known kind of page. */
+  readonly #repetitions = new Map<string, number>()
+  readonly #paths = new Set<string>()
+  #wasPageKnown = false
+
+  /** The forms, and the links that may lead to a new kind of page, the most promising first. */
+  get untried(): readonly Task[] {
+    return [...this.#tasks.values()]
+      .filter((task) => !task.isLast && task.control.kind !== "button" && !this.#isRepetition(task))
+      .sort((a, b) => b.worth - b.depth - (a.worth - a.depth))
+  }
 
   /** Adds a page's new controls, and returns how many forms are among them. */
   add(view: View, step: number, route: Route, depth: number): number {
     let forms = 0
+    const kind = `${kindOf(view)} ${view.forms.map(({ control }) => control.name)}`
+    this.#wasPageKnown = this.#visited.has(kind)
+    this.#visited.add(kind).add(view.page)
+    this.#paths.add(withoutQuery(view.page))
     for (const found of controlsIn(view)) {
       const { control } = found
       const key = keyOf(found, view)
       const family = `${control.kind} ${control.place.replace(/\d+/g, "")}`
       // A link that sorts or filters has another address after each use.
       const isFilter = control.kind === "link" && control.address.includes("?") && control.label !== ""
-      const keys = [key, ...(isFilter ? [`${family} ${control.address.split("?")[0]} ${control.label}`] : [])]
+      const keys = [key, ...(isFilter ? [`${family} ${withoutQuery(control.address)} ${control.label}`] : [])]
       if (keys.some((one) => this.#seen.has(one))) continue
       for (const one of keys) this.#seen.add(one)
       if (control.kind === "form") forms++
@@ -59,38 +86,65 @@ export class Frontier {
   next(present: View | undefined, isLast: boolean): Task | undefined {
     const here = new Set(present && controlsIn(present).map(({ control }) => control.key))
     const score = ({ control, worth, depth, family, route }: Task): number =>
-      worth -
+      worth +
+      (control.kind === "link" && !this.#paths.has(withoutQuery(control.address)) ? 2.5 : 0) -
       depth * 0.6 -
       (this.#fatigue.get(family) ?? 0) -
-      (control.kind === "link" ? 0 : !here.has(control.key) ? route.length : control.kind === "form" ? -2 : 0)
+      (control.kind === "link"
+        ? 0
+        : !here.has(control.key)
+          ? route.length
+          : control.kind === "form"
+            ? -2
+            : -1)
+    // Each kind of page is visited once before any twice, except to create or edit something, which leads to more.
+    const round = (task: Task): number =>
+      this.#isRepetition(task)
+        ? 2
+        : Number(task.control.kind !== "link" && !here.has(task.control.key) && task.worth < minWorthToReturn)
     const isExhausted = ({ control, family }: Task): boolean =>
       control.kind === "button" && (this.#fatigue.get(family) ?? 0) > maxFatigueOfButtons
     const [entry] = [...this.#tasks]
       .filter(([, task]) => task.isLast === isLast && !isExhausted(task))
-      .sort(([, a], [, b]) => score(b) - score(a))
+      .sort(([, a], [, b]) => round(a) - round(b) || score(b) - score(a))
     if (entry) this.#tasks.delete(entry[0])
     return entry?.[1]
   }
 
   /** Keeps a form from being taken for the editor of an entry, only because it still holds what was entered. */
   dropEditor({ key }: Control): void {
-    this.#seen.add(`${key} true`)
-    this.#tasks.delete(`${key} true`)
+    this.#seen.add(`${withoutQuery(key)} true`)
+    this.#tasks.delete(`${withoutQuery(key)} true`)
   }
 
   /** Makes the task's family less attractive, so that no long menu takes all the steps. */
-  tried({ family }: Task, wasFruitful: boolean): void {
+  tried({ family, control }: Task, wasFruitful: boolean): void {
     this.#fatigue.set(family, (this.#fatigue.get(family) ?? 0) + (wasFruitful ? 0.3 : 0.8))
+    if (control.kind !== "link") return
+    const pattern = patternOf(control)
+    this.#repetitions.set(pattern, this.#wasPageKnown ? (this.#repetitions.get(pattern) ?? 0) + 1 : 0)
+  }
+
+  #isRepetition({ control }: Task): boolean {
+    return (
+      control.kind === "link" &&
+      (this.#visited.has(control.address) || (this.#repetitions.get(patternOf(control)) ?? 0) >= 2)
+    )
   }
 }
+
+const withoutQuery = (text: string): string => text.replace(/\?\S*/, "")
+
+/** Equal for the links of one menu that differ only in the values of their query, such as the orders of a list. */
+const patternOf = ({ address, place }: Control): string =>
+  `${address.replace(/=[^&]*/g, "")} ${place.replace(/\d+/g, "")}`
 
 /** A form for an existing entry, and a link between two pages of one kind, each count as another control. */
 function keyOf(found: Located, view: View): string {
   const { kind, key, address } = found.control
-  if (kind === "form") return `${key} ${isEditing(found as Form)}`
-  return kind === "link" && address === view.page && found.url !== view.url && view.page.includes(":id")
-    ? `${key} again`
-    : key
+  if (kind === "button") return withoutQuery(key)
+  if (kind === "form") return `${withoutQuery(key)} ${isEditing(found as Form)}`
+  return address === view.page && found.url !== view.url && view.page.includes(":id") ? `${key} again` : key
 }
 
 const isEditing = ({ fields }: Form): boolean =>
@@ -102,7 +156,7 @@ function worthOf(found: Located, view: View): number {
   const words = wordsOf(control)
   const isOwnData = control.entry !== "" || (control.address.includes(":id") && view.markers.length > 0)
   return (
-    (control.kind === "link" ? 8 : 6.5) +
+    (control.kind === "link" ? 8 : found.isToggle || hints.menu.test(words) ? 9.5 : 6.5) +
     (hints.create.test(words) ? 4 : hints.edit.test(words) ? 3 : 0) +
     (isOwnData ? 2 : 0) -
     (hints.marginal.test(`${words} ${control.place}`) ? 3 : 0) -

@@ -11,18 +11,21 @@ import type {
   Submission,
   Visitor,
 } from "../../../core/exploration/run.ts"
+import type { Search } from "../../../core/exploration/screen.ts"
 import { markersIn } from "../in-page/describe.ts"
 import type { Site } from "../protocol.ts"
+import { click, enter, press } from "./input.ts"
 import { type Match, matchControl, matchFields, matchForm } from "./match.ts"
+import { Screens } from "./screens.ts"
 import { pathOf, shapeOf } from "./site.ts"
 import { Tab } from "./tab.ts"
 import type { Network } from "./traffic.ts"
-import { entriesFor } from "./values.ts"
-import { controlsIn, type Field, type Form, type Located, type View, wordsOf } from "./view.ts"
+import { entriesFor, hasLongText } from "./values.ts"
+import { controlsIn, type Field, type Form, kindOf, type Located, type View, wordsOf } from "./view.ts"
 import { hints } from "./vocabulary.ts"
 
 /** The way in which an action was carried out. */
-type Done = Partial<Pick<StepResult, "entered" | "needsOtherInput" | "data">> & {
+type Done = Partial<Pick<StepResult, "entered" | "needsOtherInput" | "data" | "obstacle">> & {
   readonly outcome: StepResult["outcome"]
 }
 
@@ -45,6 +48,9 @@ export class Journey {
   readonly #deadline: number
   readonly #controls = new Set<string>()
   readonly #tabs = new Map<Visitor, { readonly tab: Tab; view: View }>()
+  readonly #screens: Screens
+  /** In a recording: the pages and controls that an inspection has seen. */
+  readonly #inspected: Set<string> | undefined
   #signInForm: string | undefined
 
   /** `plan`: the recording that is repeated, if any. */
@@ -52,6 +58,8 @@ export class Journey {
     this.#browser = browser
     this.#site = site
     this.#known = new Set(plan?.controls)
+    this.#screens = new Screens(site)
+    this.#inspected = plan ? undefined : new Set()
     this.#isPatient = isPatient
     this.#deadline = performance.now() + site.timeLimitMs
     this.network = {
@@ -65,12 +73,13 @@ export class Journey {
     return performance.now() > this.#deadline
   }
 
-  get run(): Run {
+  get run(): Omit<Run, "isOutOfTime"> {
     const { observations, network } = this
     return {
       observations,
       controls: [...this.#controls],
       blockedHosts: [...network.blockedHosts].slice(0, 20),
+      otherWays: this.#screens.found,
     }
   }
 
@@ -100,12 +109,43 @@ export class Journey {
     )
   }
 
-  async perform(step: Step): Promise<StepResult> {
+  /** The last step that the visitor has carried out. */
+  lastStepOf(visitor: Visitor): number {
+    return this.steps.findLastIndex((step, at) => step.visitor === visitor && this.views[at] !== undefined)
+  }
+
+  /** Whether something is in the way of a control of the present page, such as an open dialog. */
+  async isObstructed(visitor: Visitor, { handle }: Pick<Located, "handle">): Promise<boolean> {
+    const { tab } = await this.#sessionOf(visitor)
+    return ![undefined, "disabled"].includes(await tab.call("obstacleTo", handle))
+  }
+
+  /** Requests a link as the first user, without a step. Undefined if the link is gone or has no response. */
+  async outlineOf(step: number, link: Control): Promise<readonly number[] | undefined> {
+    const { tab } = await this.#sessionOf("first")
+    const url = this.#matchLink(step, link)?.found.url
+    return url === undefined ? undefined : tab.call("readOutline", url)
+  }
+
+  /** `highlighted`: the texts to outline in a screenshot, if one is wanted. */
+  async perform(
+    step: Step,
+    searches: readonly Search[] = [],
+    highlighted?: readonly string[],
+  ): Promise<StepResult> {
     const { visitor, action } = step
     const { tab, view: before } = await this.#sessionOf(visitor)
     await tab.traffic.take()
     const done = await this.#act(tab, before, step)
-    if (done.outcome === "missing") return this.skip(step, "missing")
+    const screenshot = async (): Promise<void> =>
+      highlighted && tab.screenshot(`${this.steps.length}.jpg`, highlighted)
+    if (done.outcome === "missing") {
+      await screenshot()
+      await this.#rest(visitor, loadTimerMs)
+      return this.skip(step, "missing", done)
+    }
+    // A menu may stay open only under the pointer.
+    if (action.kind !== "press") await tab.movePointerAway()
     let view = await this.#rest(
       visitor,
       action.kind === "press" || action.kind === "submit" ? inputTimerMs : loadTimerMs,
@@ -114,12 +154,26 @@ export class Journey {
       view.forms.some(({ control }) => control.key === key)
     if (action.kind === "submit" && action.purpose !== "data" && view.url === before.url)
       view = await this.#rest(visitor, redirectTimerMs)
-    const { hasOtherEffect, data, ...activity } = await tab.traffic.take()
+    const { data, ...activity } = await tab.traffic.take()
     const allData = [...data, ...(done.data ?? [])]
     // The response to a submission may repeat a value that was never stored.
     const reads = allData.filter((line) => action.kind !== "submit" || line.startsWith("GET "))
-    return this.#add(step, view, {
+    const staysOnPage = view.url === before.url && !activity.requests.some(({ isPage }) => isPage)
+    if (!staysOnPage) await tab.movePointerAway()
+    await screenshot()
+    const isReloadable = activity.isFresh && action.kind !== "submit"
+    const isInspected = step.inspection !== undefined || this.#showsSomethingNew(view, staysOnPage)
+    const screens = isInspected
+      ? await this.#screens.inspect({ tab, view, isReloadable, menus: step.inspection?.menus, searches })
+      : []
+    const mayDiffer = isInspected && (staysOnPage || !(await tab.call("isAsLastRead")))
+    const left = mayDiffer ? await this.#look(visitor) : view
+    const changesPage = revealedBetween(view, left).length + revealedBetween(left, view).length > 0
+    const menus = screens.flatMap(({ device, menu }) => (menu ? [{ device, id: menu.id }] : []))
+    return this.#add({ ...(isInspected && { inspection: { menus, changesPage } }), ...step }, view, {
       entered: [],
+      screens,
+      revealed: staysOnPage ? revealedBetween(before, view) : [],
       ...done,
       needsOtherInput:
         done.needsOtherInput || (activity.requests.length === 0 && this.#offersMore(before, view)),
@@ -128,7 +182,7 @@ export class Journey {
       data: allData,
       markers: [...new Set([...view.markers, ...markersIn(reads.join(" "))])],
       hasEffect:
-        hasOtherEffect ||
+        activity.hasOtherEffect ||
         activity.requests.length > 0 ||
         view.url !== before.url ||
         view.changes !== before.changes,
@@ -137,9 +191,16 @@ export class Journey {
   }
 
   /** Records a step that was not carried out. */
-  skip(step: Step, outcome: "missing" | "omitted"): StepResult {
+  skip(step: Step, outcome: "missing" | "omitted", details?: Done): StepResult {
     const { path = "", page = "" } = this.viewOf(step.visitor) ?? {}
-    const flags = { isFresh: false, hasEffect: false, isSignedOut: false, needsOtherInput: false }
+    const flags = {
+      isFresh: false,
+      hasElements: false,
+      hasEffect: false,
+      hasOtherEffect: false,
+      isSignedOut: false,
+      needsOtherInput: false,
+    }
     const lists = {
       requests: [],
       problems: [],
@@ -147,23 +208,47 @@ export class Journey {
       links: [],
       data: [],
       fields: [],
-      boxes: [],
+      screens: [],
+      revealed: [],
       markers: [],
     }
-    return this.#add(step, undefined, { outcome, path, page, title: "", entered: [], ...flags, ...lists })
+    return this.#add(step, undefined, {
+      outcome,
+      path,
+      page,
+      title: "",
+      entered: [],
+      ...flags,
+      ...lists,
+      ...details,
+    })
   }
 
   /** Opens an address or presses a control of the present page, without a step. Without either, it looks again. */
   async detour(visitor: Visitor, to?: string | Located): Promise<View> {
     const { tab } = await this.#sessionOf(visitor)
     if (to === undefined) await sleep(inputTimerMs)
-    else await (typeof to === "string" ? tab.load(to) : tab.call("press", to.handle))
+    else await (typeof to === "string" ? tab.load(to) : press(tab, to.handle))
     return this.#rest(visitor, inputTimerMs)
   }
 
-  async screenshot(visitor: Visitor, path: string, highlighted: readonly string[]): Promise<void> {
-    const session = await this.#sessionOf(visitor)
-    await session.tab.screenshot(path, highlighted)
+  /** Whether a recording has reached a new kind of page, a new control, or a page that now has more content. */
+  #showsSomethingNew(view: View, staysOnPage: boolean): boolean {
+    const inspected = this.#inspected
+    if (!inspected || !view.page.startsWith("/") || !view.hasElements) return false
+    const kind = `${kindOf(view)} ${view.markers.length > 0} ${view.text.some(hasLongText)}`
+    const fresh = controlsIn(view).filter(
+      ({ isVisible, control }) => isVisible && !inspected.has(control.key),
+    )
+    // Nearly every page has a link of its own.
+    if (
+      inspected.has(kind) &&
+      !fresh.some(({ control }) => staysOnPage || control.kind !== "link") &&
+      fresh.length < 5
+    )
+      return false
+    for (const feature of [kind, ...fresh.map(({ control }) => control.key)]) inspected.add(feature)
+    return true
   }
 
   /** Whether a form or a button has appeared that the recording does not know, such as a confirmation. */
@@ -196,6 +281,11 @@ export class Journey {
     const session = await this.#sessionOf(visitor)
     if (this.#isPatient) await sleep(100)
     await session.tab.settle(Math.max(longestTimer, this.#isPatient ? patientTimerMs : 0))
+    return this.#look(visitor)
+  }
+
+  async #look(visitor: Visitor): Promise<View> {
+    const session = await this.#sessionOf(visitor)
     session.view = await session.tab.read()
     for (const { control } of controlsIn(session.view)) this.#controls.add(control.key)
     return session.view
@@ -213,31 +303,37 @@ export class Journey {
     const outcome = match.isSame ? "done" : "substituted"
     if (action.kind === "submit")
       return { outcome, ...(await this.#submit(tab, match.found as Form, step.visitor, action)) }
-    await tab.call("press", match.found.handle)
-    return { outcome }
+    return { outcome: (await press(tab, match.found.handle)) === "clicked" ? outcome : "missing" }
   }
 
-  /** A link on the present page is clicked, because a single-page application then takes another way. */
-  async #follow(tab: Tab, view: View, { step, link }: Extract<Action, { kind: "follow" }>): Promise<Done> {
+  #matchLink(step: number, link: Control): Match<Located> | undefined {
     const isMoved = ({ control }: Located): boolean => control.key === link.key
-    const match =
+    return (
       matchControl(link, this.views[step]?.links ?? [], this.#known) ??
       matchControl(
         link,
         this.views.flatMap((other) => other?.links.filter(isMoved) ?? []),
         this.#known,
       )
+    )
+  }
+
+  /**
+   * A link on the present page is clicked, because a single-page application then takes another way. Any other is opened
+   * by its address; the inspections show whether a user could click it.
+   */
+  async #follow(tab: Tab, view: View, { step, link }: Extract<Action, { kind: "follow" }>): Promise<Done> {
+    const match = this.#matchLink(step, link)
     if (!match) return { outcome: "missing" }
     const { url } = match.found
     const outcome = match.isSame ? "done" : "substituted"
     const present = view.links.find((one) => one.url === url && one.isVisible)
-    if (!present || hints.file.test(url)) return { outcome, data: await tab.load(url) }
-    await tab.call("press", present.handle)
-    return { outcome }
+    const isClicked = present && !hints.file.test(url) && (await click(tab, present.handle)) === "clicked"
+    return isClicked ? { outcome } : { outcome, data: await tab.load(url) }
   }
 
-  async #submit(tab: Tab, form: Form, visitor: Visitor, action: Submission): Promise<Omit<Done, "outcome">> {
-    const { purpose, attempt } = action
+  async #submit(tab: Tab, form: Form, visitor: Visitor, action: Submission): Promise<Partial<Done>> {
+    const { purpose, attempt, isLong = false } = action
     const indexes = matchFields(action.fields, form.fields)
     const stored = this.observations.flatMap(({ entered }) => entered.flatMap(({ marker }) => marker ?? []))
     const searchTerm = stored[0] ?? "a"
@@ -247,12 +343,11 @@ export class Journey {
       step: this.steps.length,
       purpose,
       attempt,
+      isLong,
       searchTerm,
     })
-    const held = await tab.call(
-      "fill",
-      entries.map(({ field, values }) => [field.handle, values] as const),
-    )
+    const held: string[] = []
+    for (const entry of entries) held.push(await enter(tab, entry))
     if (purpose === "sign-in") this.#signInForm = form.control.key
     // The button may be disabled until the form is valid, and a choice may already have sent the form.
     await tab.settle(loadTimerMs)
@@ -261,12 +356,17 @@ export class Journey {
       hints.signUp.test(wordsOf({ ...form.control, ...button, address: "" })) === (purpose === "sign-up")
     const button = (purpose === "data" ? undefined : filled?.buttons.find(isWanted)) ?? filled?.buttons[0]
     const input = filled?.fields.findLast(({ type }) => /text$|email|search|url|password/.test(type))
-    if (button) await tab.call("press", button.handle)
-    else if (input) await tab.call("focusOn", input.handle).then(() => tab.pressEnter())
+    // A new release may limit the length of a text.
+    const needsOtherInput =
+      isLong || form.fields.length !== action.fields.length || indexes.includes(undefined)
+    const result = button && (await press(tab, button.handle))
+    if (result && result !== "clicked")
+      return { outcome: "missing", needsOtherInput, obstacle: result === "gone" ? undefined : result }
+    if (!button && input) await tab.act(input.handle, (field) => field.press("Enter", { noWaitAfter: true }))
     return {
-      needsOtherInput: form.fields.length !== action.fields.length || indexes.includes(undefined),
+      needsOtherInput,
       entered: entries.map(({ field, marker }, at) => {
-        const value = held?.[at] ?? ""
+        const value = held[at] ?? ""
         return {
           ...fieldValueOf(form, { ...field, value }),
           ...(value.toLowerCase().includes(marker) && { marker }),
@@ -284,15 +384,24 @@ const fieldValueOf = (form: Form, { control, label, name, type, value }: Field):
   ...((type === "select" || type === "radio") && { isChoice: true }),
 })
 
+function revealedBetween(before: View, after: View): readonly string[] {
+  const partsOf = (view: View): readonly string[] => [
+    ...view.text,
+    ...controlsIn(view).flatMap(({ isVisible, label, name }) => (isVisible ? label || name : [])),
+  ]
+  const earlier = new Set(partsOf(before))
+  return [...new Set(partsOf(after))].filter((part) => !earlier.has(part)).slice(0, 50)
+}
+
 function contentOf(site: Site, view: View) {
-  const { path, page, title, text, boxes } = view
+  const { path, page, title, text, hasElements } = view
   const links = [...view.links, ...view.otherLinks].filter(({ isVisible }) => isVisible)
   return {
     path: path.slice(0, 300),
     page,
     title,
     text,
-    boxes,
+    hasElements,
     links: links.map(({ label, url }) => `${label} → ${shapeOf(pathOf(site, url))}`),
     fields: view.forms.flatMap((form) =>
       form.fields.filter(({ type }) => type !== "password").map((field) => fieldValueOf(form, field)),

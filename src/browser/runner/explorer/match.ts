@@ -44,6 +44,11 @@ export function matchForm(
   const found = best(forms, (form) => {
     if (form.control.key === wanted.key) return 100 + similarity(wanted, form.control)
     const shared = matchFields(fields, form.fields).filter((index) => index !== undefined).length
+    // The names of fields may hold data, as in a table with one row for each user.
+    const isInPlace = (["address", "place", "label"] as const).every(
+      (one) => form.control[one] === wanted[one],
+    )
+    if (isInPlace && wanted.label !== "") return 1 + shared * 10
     const isRelated =
       !known.has(form.control.key) && shared >= Math.max(fields.length, form.fields.length) / 3
     return isRelated ? shared * 10 + similarity(wanted, form.control) : 0

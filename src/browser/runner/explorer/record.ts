@@ -1,16 +1,20 @@
 import type { Browser } from "playwright-core"
-import type { Attempt, Recording, StepResult } from "../../../core/exploration/run.ts"
+import type { Attempt, Plan, Recording, StepResult, SurveyedLink } from "../../../core/exploration/run.ts"
 import type { RecordRequest } from "../protocol.ts"
-import { Accounts, hasFailed } from "./accounts.ts"
+import { Accounts, hasFailed, isAboutAccount } from "./accounts.ts"
 import type { Task } from "./frontier.ts"
 import { Journey } from "./journey.ts"
-import { type Form, generalized, isText, passwordsIn, wordsOf } from "./view.ts"
+import { type Form, isText, kindOf, wordsOf } from "./view.ts"
 import { hints } from "./vocabulary.ts"
 import { Walker } from "./walker.ts"
 
 /** The share of the steps and of the time at which each part of an exploration ends. */
-const ends = { use: 0.74, reread: 0.83, second: 0.9, anonymous: 0.95 }
+const ends = { use: 0.7, survey: 0.76, reread: 0.84, second: 0.9, anonymous: 0.95 }
 const [maxSignIns, maxVisitedPages] = [4, 7]
+/** Links that are only requested, for each step of an exploration. */
+const surveyedLinksPerStep = 0.6
+/** How many further entries the first kinds get. Different numbers show when a page counts the wrong kind. */
+const furtherEntries: readonly number[] = [2, 1, 1]
 
 /** Explores a release that nothing is known about, and records the steps for other runs. */
 export function record(browser: Browser, request: RecordRequest): Promise<Recording> {
@@ -32,6 +36,7 @@ class Recorder {
   #createdKinds = 0
   #signIns = 0
   #isSignedIn = false
+  #isOutOfTime = false
 
   constructor(browser: Browser, request: RecordRequest) {
     this.#request = request
@@ -43,6 +48,7 @@ class Recorder {
   async record(): Promise<Recording> {
     await this.#begin()
     await this.#work(ends.use, false)
+    const survey = await this.#survey()
     await this.#reread()
     await this.#visitAsOthers()
     await this.#work(1, true)
@@ -51,8 +57,20 @@ class Recorder {
       run.observations.flatMap(({ requests }) => requests.map(({ endpoint }) => endpoint)),
     )
     return {
-      plan: { steps, controls: run.controls, endpoints: [...endpoints], streams: [...network.streams] },
-      run,
+      plan: {
+        steps,
+        controls: run.controls,
+        endpoints: [...endpoints],
+        streams: [...network.streams],
+        survey,
+      },
+      run: { ...run, isOutOfTime: this.#isOutOfTime },
+      untried: this.#first.frontier.untried
+        .filter(({ control }) => !this.#accounts.isEntrance(control))
+        .map(({ control: { kind, key, label, name, address }, step }) => ({
+          ...{ kind, key, label: label || name },
+          page: kind === "link" ? address : (run.observations[step]?.page ?? ""),
+        })),
       signIn: this.#isSignedIn
         ? "succeeded"
         : this.#accounts.wasTried || this.#accounts.has("sign-in")
@@ -65,9 +83,10 @@ class Recorder {
 
   #isBefore(end: number): boolean {
     const { steps, site } = this.#request
-    return (
-      this.#journey.steps.length < end * steps && performance.now() - this.#startedAt < end * site.timeLimitMs
-    )
+    if (this.#journey.steps.length >= end * steps) return false
+    const isLate = performance.now() - this.#startedAt >= end * site.timeLimitMs
+    this.#isOutOfTime ||= isLate
+    return !isLate
   }
 
   async #begin(): Promise<void> {
@@ -88,7 +107,7 @@ class Recorder {
 
   #notePage(): void {
     const { view, depth } = this.#first
-    const step = this.#journey.views.lastIndexOf(view)
+    const step = this.#journey.lastStepOf("first")
     const observation = this.#journey.observations[step]
     const isAddress =
       observation?.requests.findLast(({ isPage }) => isPage)?.endpoint.startsWith("GET ") ?? true
@@ -118,18 +137,17 @@ class Recorder {
     const walker = this.#first
     if (control.kind === "link") return void (await walker.step({ kind: "follow", step, link: control }))
     if (control.kind === "button") {
-      if (!walker.shows(control)) await walker.walk(route)
-      if (walker.shows(control)) await walker.step({ kind: "press", button: control })
+      if (await walker.reach(control, route)) await walker.step({ kind: "press", button: control })
       return
     }
     const form = this.#accounts.isEntrance(control) ? undefined : await walker.reachForm(control, route)
     if (!form) return
     // No word has led to this form, as in an application with other names.
-    if (!this.#accounts.wasTried && passwordsIn(form).length > 0) await this.#enter()
+    if (!this.#accounts.wasTried && walker.view && isAboutAccount(form, walker.view)) await this.#enter()
     if (!this.#accounts.isEntrance(control)) await this.#fillIn(form)
   }
 
-  /** Tries plainer values until the form accepts them. It then creates a different number of each kind of entry. */
+  /** Tries plainer values until the form accepts them. It then creates further entries, the last with long texts. */
   async #fillIn(first: Form): Promise<void> {
     const walker = this.#first
     const { route } = walker
@@ -141,7 +159,10 @@ class Recorder {
       .join()
     for (let attempt = this.#acceptedAttempts.get(names) ?? 0, form: Form | undefined = first; form; ) {
       const [step, page] = [this.#journey.steps.length, walker.view?.page]
-      const result = await walker.submit(form, "data", attempt as Attempt)
+      const result = await walker.submit(form, "data", attempt as Attempt, repeats === 0)
+      // Other values may enable the button.
+      if (result.outcome === "missing" && result.obstacle !== "disabled")
+        return void this.#refusedForms.push(step)
       const hasWritten = result.requests.some(({ endpoint }) => !endpoint.startsWith("GET "))
       const staysFilled = stillHolds(result)
       if (staysFilled || isEditing) walker.frontier.dropEditor(form.control)
@@ -160,7 +181,7 @@ class Recorder {
         if (repeats === undefined) this.#submittedForms++
         this.#acceptedAttempts.set(names, attempt)
         const hasCreated = !isEditing && !staysFilled && isShown()
-        repeats ??= hasCreated ? ([2, 1][this.#createdKinds++] ?? 0) : 0
+        repeats ??= hasCreated ? (furtherEntries[this.#createdKinds++] ?? 0) : 0
         if (repeats-- === 0) return
       } else if (repeats !== undefined) return
       else if (++attempt > 2) return void this.#refusedForms.push(step)
@@ -168,6 +189,27 @@ class Recorder {
       form = await walker.reachForm(first.control, route)
       if (!form && repeats === undefined) this.#refusedForms.push(step)
     }
+  }
+
+  /** Requests the pages that no step was left for. A replay visits those whose responses differ, in the spare steps. */
+  async #survey(): Promise<Plan["survey"]> {
+    const journey = this.#journey
+    const at = journey.steps.length
+    const { steps } = this.#request
+    const tasks = this.#first.frontier.untried.filter(({ control }) => control.kind === "link")
+    // No page shows that a feed is broken, so feeds come first.
+    const isFeed = ({ control }: Task): number => Number(/link\d+ $/.test(control.place))
+    const links: SurveyedLink[] = []
+    for (const { step, control } of tasks
+      .sort((a, b) => isFeed(b) - isFeed(a))
+      .slice(0, steps * surveyedLinksPerStep))
+      if (this.#isBefore(ends.reread))
+        links.push({ step, link: control, outline: (await journey.outlineOf(step, control)) ?? [] })
+    for (const _ of links.slice(0, Math.max(1, Math.round(steps * (ends.survey - ends.use)) - 1)))
+      journey.skip({ visitor: "first", action: { kind: "spare" } }, "omitted")
+    // Every run continues from the same page.
+    if (links.length > 0) await this.#first.step({ kind: "open", path: "/" })
+    return { at, links }
   }
 
   /** Lists and totals that were empty at first now show what was written. */
@@ -216,10 +258,6 @@ class Recorder {
       await returning.step({ kind: "return", step })
   }
 }
-
-/** The same for all orders and filters of a list. */
-const kindOf = ({ page, title }: Pick<StepResult, "page" | "title">): string =>
-  `${page.split("?")[0]} ${generalized(title)}`
 
 /** Whether the form is still on the page with something that was entered. */
 const stillHolds = ({ entered, fields }: StepResult): boolean =>

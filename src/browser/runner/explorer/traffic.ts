@@ -13,10 +13,7 @@ export type Network = {
   readonly blockedHosts: Set<string>
 }
 
-export type Activity = Pick<StepResult, "requests" | "problems" | "data" | "isFresh"> & {
-  /** The page opened a dialog or a window, started a download, or sent a message. */
-  readonly hasOtherEffect: boolean
-}
+export type Activity = Pick<StepResult, "requests" | "problems" | "data" | "isFresh" | "hasOtherEffect">
 
 export const responseTimeoutMs = 20_000
 /** A request for data that stays open for longer counts as a stream, or as long polling. */

@@ -3,7 +3,7 @@ import type { Site } from "../protocol.ts"
 import { type Field, type Form, isText, passwordsIn } from "./view.ts"
 
 /** The circumstances of one submission. They alone decide the values, so every run enters the same. */
-export type Occasion = Pick<Submission, "purpose" | "attempt"> & {
+export type Occasion = Pick<Submission, "purpose" | "attempt" | "isLong"> & {
   readonly site: Site
   readonly visitor: Visitor
   readonly step: number
@@ -16,6 +16,9 @@ export type Entry = { readonly field: Field; readonly values: readonly string[];
 
 const [consonants, vowels] = ["bcdfghklmnprstv", "aeiou"]
 
+const longTitle = "with a long title that has to wrap, and Averylongwordthatcannotwrapanywhere"
+const longText = `${longTitle}.${" More words follow, as in a real paragraph.".repeat(4)}`
+
 /** A word that no application has, and that survives slugs and changes of case. */
 function markerOf(step: number, field: number): string {
   const syllable = (n: number): string => `${consonants[n % 15]}${vowels[Math.floor(n / 15) % 5]}`
@@ -23,6 +26,8 @@ function markerOf(step: number, field: number): string {
 }
 
 export const hasMarker = (text: string): boolean => /kwi[a-z]{5}/i.test(text)
+
+export const hasLongText = (text: string): boolean => text.includes(longTitle.slice(0, 12))
 
 function identityOf({ site: { account }, visitor }: Occasion) {
   const name = visitor === "second" ? "benexplorer" : "annaexplorer"
@@ -160,7 +165,13 @@ function textFor(
   if (/\bcolou?r\b/.test(hints)) return ["#336699"]
   const word = marker.replace("k", "K")
   const isIdentifier = !isProse && /\b(slug|user ?name|handle|code|key|identifier|alias|id)\b/.test(hints)
-  return attempt === 0 && !isIdentifier ? [`${word} O'Neé & Co`, word, marker] : [marker, word, "1"]
+  // Further short fields may hold tags, each of whose words would become an entry.
+  const isLong =
+    occasion.isLong && !isIdentifier && (isProse || field === form.fields.find(isText) || /title/.test(hints))
+  return [
+    ...(isLong ? [`${word} ${isProse ? longText : longTitle}`] : []),
+    ...(attempt === 0 && !isIdentifier ? [`${word} O'Neé & Co`, word, marker] : [marker, word, "1"]),
+  ]
 }
 
 /** An end usually follows its start in a form. The second attempt gives all fields the same day. */

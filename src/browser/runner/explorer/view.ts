@@ -23,16 +23,27 @@ export type View = Omit<PageContent, "links" | "buttons" | "forms"> & {
 export const generalized = (text: string): string =>
   text.replace(/kwi[a-z]{5}.*/is, "*").replace(/[\da-f-]{16,}|\d+|:r\w{1,3}:|[«_]r_?\w{1,3}[»_]/gi, "#")
 
+const addressOf = (site: Site, url: string): string => (url === "" ? "" : shapeOf(pathOf(site, url)))
+
+/** `url` is absolute or empty. */
+export function keyOf(
+  site: Site,
+  kind: Control["kind"],
+  { url, name, label, classes }: Pick<PageElement, "url" | "name" | "label" | "classes">,
+): string {
+  const words = generalized(kind === "button" ? `${name} ${label || classes}` : name || label)
+  return `${kind} ${addressOf(site, url)} ${kind === "link" ? "" : words}`
+}
+
 export function viewOf(site: Site, content: PageContent): View {
   const found = <Element extends PageElement>(
     kind: Control["kind"],
     element: Element,
     name = element.name,
   ) => {
-    const { label, classes, place, entry, url } = element
-    const address = url === "" ? "" : shapeOf(pathOf(site, URL.parse(url, content.url)?.href ?? url))
-    const words = generalized(kind === "button" ? `${name} ${label || classes}` : name || label)
-    const key = `${kind} ${address} ${kind === "link" ? "" : words}`
+    const { label, classes, place, entry } = element
+    const url = element.url && (URL.parse(element.url, content.url)?.href ?? element.url)
+    const [key, address] = [keyOf(site, kind, { url, name, label, classes }), addressOf(site, url)]
     return { ...element, control: { kind, key, label, name, address, classes, place, entry } }
   }
   const forms = content.forms.map((form): Form => {
@@ -63,6 +74,10 @@ export const controlsIn = ({ links, buttons, forms }: View): readonly Located[] 
   ...links,
 ]
 
+/** The same for all orders and filters of a list. */
+export const kindOf = ({ page, title }: Pick<View, "page" | "title">): string =>
+  `${page.split("?")[0]} ${generalized(title)}`
+
 export const passwordsIn = ({ fields }: Form): readonly Field[] =>
   fields.filter(({ type }) => type === "password")
 
@@ -70,5 +85,10 @@ export const isText = ({ type }: PageField): boolean =>
   ["text", "email", "search", "tel", "url", "textarea", "editor"].includes(type)
 
 /** Names, classes and addresses are mostly English, whatever the language of the labels. */
-export const wordsOf = ({ label, name, classes, address }: Control): string =>
+export const wordsOf = ({
+  label,
+  name,
+  classes,
+  address,
+}: Pick<Control, "label" | "name" | "classes" | "address">): string =>
   `${label} ${name} ${classes} ${address}`.replace(/([a-z])([A-Z])/g, "$1 $2").toLowerCase()

@@ -8,7 +8,7 @@ import type {
 } from "../../../core/exploration/run.ts"
 import { Frontier, type Route } from "./frontier.ts"
 import type { Journey } from "./journey.ts"
-import { controlsIn, type Form, type View } from "./view.ts"
+import { controlsIn, type Form, type Located, type View } from "./view.ts"
 
 /** Takes new steps as one visitor. It knows the way back to each page, and collects the controls on it. */
 export class Walker {
@@ -34,8 +34,8 @@ export class Walker {
   async step(action: Action): Promise<StepResult> {
     const [step, url] = [this.#journey.steps.length, this.view?.url]
     const observation = await this.#journey.perform({ visitor: this.visitor, action })
-    const { view } = this
-    if (!view || observation.outcome === "missing") return observation
+    const view = this.#journey.views[step]
+    if (!view) return observation
     // A link may open a dialog instead of a page.
     const staysOnPage =
       (action.kind === "press" || action.kind === "follow") && view.url === url && !observation.isFresh
@@ -56,15 +56,24 @@ export class Walker {
     return this.view !== undefined && controlsIn(this.view).some(({ control }) => control.key === key)
   }
 
-  /** The form with this key, for which the route is walked unless the present page has it. */
+  /** Walks the route, unless the present page has the control and nothing is in its way. Returns whether it is there. */
+  async reach(control: Control, route: Route): Promise<boolean> {
+    const hasKey = (one: Located): boolean => one.control.key === control.key
+    const target = this.view?.buttons.find(hasKey) ?? this.view?.forms.find(hasKey)?.buttons[0]
+    const isObstructed =
+      route !== this.route && target && (await this.#journey.isObstructed(this.visitor, target))
+    if (!this.shows(control) || isObstructed) await this.walk(route)
+    return this.shows(control)
+  }
+
   async reachForm(control: Control, route: Route): Promise<Form | undefined> {
-    if (!this.shows(control)) await this.walk(route)
+    await this.reach(control, route)
     const forms = this.view?.forms.filter((form) => form.control.key === control.key) ?? []
     return forms.find((form) => form.control.place === control.place) ?? forms[0]
   }
 
-  submit(form: Form, purpose: Submission["purpose"], attempt: Attempt): Promise<StepResult> {
+  submit(form: Form, purpose: Submission["purpose"], attempt: Attempt, isLong = false): Promise<StepResult> {
     const fields = form.fields.map(({ control }) => control)
-    return this.step({ kind: "submit", form: form.control, fields, purpose, attempt })
+    return this.step({ kind: "submit", form: form.control, fields, purpose, attempt, isLong })
   }
 }

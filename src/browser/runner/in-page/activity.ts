@@ -4,13 +4,21 @@ export function pageState(): PageState {
   return (window as unknown as { __immunity: { state: PageState } }).__immunity.state
 }
 
+export function isAsLastRead(): boolean {
+  return pageState().changesAtReading === pageState().changes
+}
+
 /** Runs before the page's own scripts. */
 export function watchActivity(): PageState {
   const state: PageState = {
     setTimeout: window.setTimeout.bind(window),
     timers: watchTimers(),
     clickable: new WeakSet(),
+    wheeled: new WeakSet(),
     elements: [],
+    handles: new Map(),
+    layouts: new Map(),
+    sheetHashes: new WeakMap(),
     entries: new Map(),
     changes: 0,
     contentChanges: 0,
@@ -27,6 +35,7 @@ export function watchActivity(): PageState {
   const listen = EventTarget.prototype.addEventListener
   EventTarget.prototype.addEventListener = function (this: EventTarget | undefined, type, ...rest) {
     if (type === "click" && this) state.clickable.add(this)
+    if (type === "wheel" && this) state.wheeled.add(this)
     listen.call(this ?? window, type, ...rest)
   }
   const style = new CSSStyleSheet()
@@ -71,9 +80,11 @@ export async function awaitIdle(longestTimer: number): Promise<"loading" | "busy
     requestAnimationFrame(() => resolve())
     state.setTimeout(resolve, 1_000)
   })
-  const isIdle = await new Promise<boolean>((resolve) =>
-    requestIdleCallback(({ didTimeout }) => resolve(!didTimeout), { timeout: 1_000 }),
-  )
+  // After real input, Chromium withholds idle callbacks until something is drawn.
+  const isIdle = await new Promise<boolean>((resolve) => {
+    void scheduler.postTask(() => resolve(true), { priority: "background" })
+    state.setTimeout(() => resolve(false), 1_000)
+  })
   // A download also announces that the page is about to be left.
   if (document.readyState !== "complete" || performance.now() - state.leavingAt < 1_000) return "loading"
   // A script fades an element through its attributes. After about a second, that counts as an endless animation.

@@ -1,5 +1,6 @@
 import { pageState } from "./activity.ts"
 import type { PageElement } from "./types.ts"
+import { isShown } from "./visibility.ts"
 
 export function tidy(text: string | null | undefined, length = 80): string {
   return (text ?? "").replace(/\s+/g, " ").trim().slice(0, length)
@@ -17,37 +18,54 @@ export function allElements(root: ParentNode = document): HTMLElement[] {
     .flatMap((element) => (element.shadowRoot ? [element, ...allElements(element.shadowRoot)] : element))
 }
 
-export function isVisible(element: Element): boolean {
-  if (!element.checkVisibility({ visibilityProperty: true, opacityProperty: true })) return false
-  const { width, height, right, bottom } = element.getBoundingClientRect()
-  return width > 1 && height > 1 && right + scrollX > 0 && bottom + scrollY > 0
+/** FNV-1a. Pages without HTTPS have no `crypto.subtle`. */
+export function hashOf(text: string): number {
+  let hash = 0x811c9dc5
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)
+  return hash
+}
+
+export function handleOf(element: HTMLElement): number {
+  const { elements, handles } = pageState()
+  const handle = handles.get(element) ?? elements.push(element) - 1
+  handles.set(element, handle)
+  return handle
+}
+
+export function nameOf(element: HTMLElement): string {
+  return tidy(
+    ["name", "data-testid", "id", "formcontrolname"].map((name) => element.getAttribute(name)).find(Boolean),
+  )
 }
 
 export function describe(element: HTMLElement, label: string, url = ""): PageElement {
-  const attribute = (name: string): string => element.getAttribute(name) ?? ""
   const icon = element.firstElementChild?.getAttribute("class") ?? ""
   return {
-    handle: pageState().elements.push(element) - 1,
+    handle: handleOf(element),
     label: tidy(label),
-    name: tidy(
-      attribute("name") || attribute("data-testid") || attribute("id") || attribute("formcontrolname"),
-    ),
+    name: nameOf(element),
     url: url.slice(0, 2_000),
-    classes: tidy(`${attribute("class")} ${icon}`, 160),
+    classes: tidy(`${element.getAttribute("class") ?? ""} ${icon}`, 160),
     place: placeOf(element),
     entry: entryOf(element),
-    isVisible: isVisible(element),
+    isVisible: isShown(element),
+    isToggle: element.matches(
+      "summary, [aria-haspopup], [aria-expanded], [popovertarget], [data-toggle], [data-bs-toggle]",
+    ),
   }
 }
 
 export function captionOf(element: HTMLElement): string {
-  const titled = element.querySelector("[aria-label], [title], [alt]")
+  const text =
+    element instanceof HTMLInputElement ? element.value : (element.innerText ?? element.textContent)
+  return tidy(text) || titleOf(element)
+}
+
+export function titleOf(element: HTMLElement): string {
   return (
-    tidy(element instanceof HTMLInputElement ? element.value : (element.innerText ?? element.textContent)) ||
-    [element, titled]
+    [element, element.querySelector("[aria-label], [title], [alt]")]
       .flatMap((one) => ["aria-label", "title", "alt"].map((name) => one?.getAttribute(name)))
-      .find(Boolean) ||
-    ""
+      .find(Boolean) ?? ""
   )
 }
 

@@ -1,5 +1,6 @@
-import { captionOf, describe, isVisible, tidy } from "./describe.ts"
+import { captionOf, describe, tidy } from "./describe.ts"
 import type { PageField, PageForm } from "./types.ts"
+import { isShown, isVisible } from "./visibility.ts"
 
 /** `buttons`: the page's visible buttons. */
 export function readForms(elements: readonly HTMLElement[], buttons: readonly HTMLElement[]): PageForm[] {
@@ -32,11 +33,12 @@ export function isField(element: HTMLElement): boolean {
     )
   )
     return false
-  if (isVisible(element)) return true
+  // An editor may take its input through a text area that is folded away.
+  if (isVisible(element) && (element.matches("textarea") || isShown(element))) return true
   // These are often hidden behind a label or a widget that is drawn in their place.
   const isReplaced = element.matches("[type=checkbox], [type=radio], [type=file], select")
   const isEdited = element.matches("textarea") && element.parentElement?.querySelector("iframe, .CodeMirror")
-  return Boolean(isReplaced || isEdited) && element.parentElement !== null && isVisible(element.parentElement)
+  return Boolean(isReplaced || isEdited) && element.parentElement !== null && isShown(element.parentElement)
 }
 
 /** For a field outside a form: the nearest ancestor with a labelled button after it, or else the field itself. */
@@ -86,6 +88,7 @@ export function submittersOf(
       (/submit|save|primary|create|confirm/i.test(words) ? 2 : 0) +
       (follows(button, last) ? 2 : 0) +
       (isCommand(button) && button.matches("button, input") ? 1 : 0) -
+      (button.matches(":disabled") ? 0.5 : 0) -
       (/cancel|close|delete|remove|reset|back\b|danger/i.test(words) ? 6 : 0)
     )
   }

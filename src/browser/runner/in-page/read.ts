@@ -1,17 +1,23 @@
-import type { Box } from "../../../core/exploration/run.ts"
 import { pageState } from "./activity.ts"
-import { allElements, captionOf, describe, isVisible, markersIn, tidy } from "./describe.ts"
+import { allElements, captionOf, describe, hashOf, markersIn, tidy } from "./describe.ts"
 import { readForms } from "./forms.ts"
 import type { PageContent } from "./types.ts"
+import { isShown, isVisible } from "./visibility.ts"
 
 export function readPage(): PageContent {
   const state = pageState()
-  state.elements = []
+  state.changesAtReading = state.changes
   state.entries.clear()
   const elements = allElements()
-  const anchors = elements.filter(isLink).slice(0, 300)
-  const buttons = elements.filter((element) => !isLink(element) && isButton(element)).slice(0, 300)
-  const forms = readForms(elements, buttons)
+  const anchors = elements.filter((element) => isLink(element) || isFeed(element)).slice(0, 300)
+  const buttons = elements
+    .filter((element) => !isLink(element) && isButton(element) && isShown(element))
+    .slice(0, 300)
+  // A form's button may be disabled until the form is valid.
+  const disabled = elements.filter(
+    (one) => one.matches("button:disabled, [type=submit]:disabled") && isShown(one),
+  )
+  const forms = readForms(elements, [...buttons, ...disabled])
   const shadowText = elements.flatMap(({ shadowRoot }) =>
     [...(shadowRoot?.children ?? [])].filter(isVisible).map((child) => (child as HTMLElement).innerText),
   )
@@ -26,7 +32,9 @@ export function readPage(): PageContent {
       .filter((line) => /[^\s·]/.test(line))
       .slice(0, 500),
     markers: markersIn([document.documentElement.outerHTML, text, ...values].join(" ")),
-    boxes: readBoxes(elements),
+    hasElements: elements.some(
+      (one) => one.matches("h1, h2, h3, a, button, input, select, textarea, img, th") && isVisible(one),
+    ),
     links: anchors.map((link) => describe(link, captionOf(link), addressOf(link))),
     buttons: buttons.map((button) => describe(button, captionOf(button), addressOf(button))),
     forms,
@@ -50,6 +58,10 @@ export function isLink(element: HTMLElement): boolean {
   return !isScripted && !/modal|popup|ajax/i.test(element.getAttribute("class") ?? "")
 }
 
+export function isFeed(element: HTMLElement): boolean {
+  return element.matches("link[rel=alternate i][href][type]:not([type='text/html'])")
+}
+
 export function isButton(element: HTMLElement): boolean {
   if (element.matches("html, body, label, select, textarea, option, :disabled") || !isVisible(element))
     return false
@@ -68,21 +80,29 @@ export function isButton(element: HTMLElement): boolean {
   return pageState().clickable.has(element) && element.querySelectorAll("*").length < 6
 }
 
-export function readBoxes(elements: readonly HTMLElement[]): Box[] {
-  return elements
-    .filter((element) => element.matches("h1, h2, h3, a, button, input, select, textarea, img, th"))
-    .filter(isVisible)
-    .slice(0, 120)
-    .map((element) => {
-      const { x, y, width, height } = element.getBoundingClientRect()
-      const { color, backgroundColor, fontSize, fontWeight } = getComputedStyle(element)
-      const name = element.getAttribute("name") ?? element.getAttribute("alt") ?? captionOf(element)
-      return {
-        name: `${element.localName} ${tidy(name, 40)}`,
-        bounds: [x + scrollX, y + scrollY, width, height].map(Math.round),
-        style: `${color} on ${backgroundColor}, ${fontSize}, weight ${fontWeight}`,
-      }
-    })
+/**
+ * Requests a page without showing it, and returns hashes of its status, kinds of element and texts. Numbers and tokens
+ * are left out, because they differ in every run.
+ */
+export async function readOutline(url: string): Promise<number[]> {
+  const response = await fetch(url, {
+    headers: { accept: "text/html, */*" },
+    signal: AbortSignal.timeout(5_000),
+  })
+  const isMarkup = /html|xml/.test(response.headers.get("content-type") ?? "")
+  const markup = isMarkup ? (await response.text()).slice(0, 300_000) : await response.body?.cancel()
+  const parts = allElements(new DOMParser().parseFromString(markup ?? "", "text/html")).flatMap((element) =>
+    [
+      `${element.parentElement?.localName} ${element.localName} ${element.getAttributeNames()} ${element.getAttribute("class")}`,
+      ...[...element.childNodes].flatMap((node) => (node instanceof Text ? node.data : [])),
+    ].map((part) =>
+      part
+        .split(/\s+/)
+        .filter((word) => !/\d/.test(word))
+        .join(" "),
+    ),
+  )
+  return [...new Set([String(response.status), ...parts].map(hashOf))].slice(0, 2_000)
 }
 
 /** The beginning of a file that the browser would save instead of showing it; empty unless it is text. */

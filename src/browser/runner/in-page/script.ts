@@ -4,9 +4,23 @@ import * as act from "./act.ts"
 import * as activity from "./activity.ts"
 import * as describe from "./describe.ts"
 import * as forms from "./forms.ts"
+import * as reach from "./reach.ts"
 import * as read from "./read.ts"
+import * as screen from "./screen.ts"
+import * as visibility from "./visibility.ts"
+import * as ways from "./ways.ts"
 
-const functions = { ...act, ...activity, ...describe, ...forms, ...read }
+const functions = {
+  ...act,
+  ...activity,
+  ...describe,
+  ...forms,
+  ...reach,
+  ...read,
+  ...screen,
+  ...visibility,
+  ...ways,
+}
 
 export type InPage = typeof functions
 

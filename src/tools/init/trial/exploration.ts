@@ -43,7 +43,7 @@ export async function tryExploration(
   try {
     const { run, signIn, submittedForms } = await browser.record({ ...candidate, name: "the application" })
     const pages = new Set(run.observations.map(({ page }) => page)).size
-    if (run.controls.length === 0 && run.observations.every(({ boxes }) => boxes.length === 0))
+    if (run.controls.length === 0 && run.observations.every(({ hasElements }) => !hasElements))
       return disabled("its first page has no link, button or form")
     const reach = `it ${signIn === "succeeded" ? "signed in, " : ""}opened ${pages} ${pages === 1 ? "page" : "pages"} and submitted ${submittedForms} ${submittedForms === 1 ? "form" : "forms"}`
     const advice = signIn === "failed" ? " It could not sign in: set explore.seed and explore.account." : ""

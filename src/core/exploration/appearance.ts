@@ -72,8 +72,13 @@ function repeated(
   return first.filter(({ subject }) => !varying.has(subject) && confirmed.every((all) => all.has(subject)))
 }
 
-const layoutChangesOf = ({ sides, text, isExplainedByText }: Compared): readonly ScreenChange[] =>
-  isExplainedByText ? [] : repeated(sides, (before, after) => changedBoxes(before, after, text))
+function layoutChangesOf({ sides, text, isExplainedByText }: Compared): readonly ScreenChange[] {
+  // Some changes cannot be seen, such as a white background on a white page.
+  const looksSame = sides[0].some(({ picture }) => picture && sides[1].some((own) => own.picture === picture))
+  return isExplainedByText || looksSame
+    ? []
+    : repeated(sides, (before, after) => changedBoxes(before, after, text))
+}
 
 /** Pictures show what geometry does not, such as an icon or a border. Where something has moved, they add nothing. */
 export function picturesToCompare(runs: Runs): readonly PictureComparison[] {

@@ -162,6 +162,12 @@ describe("a difference", () => {
     expect(compare([code("ab"), code("cd")], [code("ef"), code("gh")]).changes).toEqual([])
   })
 
+  it("is not a token that happens to be masked in full in one release", () => {
+    const before = [text("sqklyVECJx3069_7qEabc"), text("qklyVECJx3069_7qEabcd")]
+    const after = [text("ab/qklyVECJx3069_7qEab"), text("klyVECJx3069_7qEabcd/x")]
+    expect(compare(before, after).changes).toEqual([])
+  })
+
   it("is a changed JSON value, but not a response that one release's browser could not read", () => {
     const total = (value: number) => ({ data: [`GET /api/cart .total: ${value}`] })
     expect(compare([total(5)], [total(6)]).changes).toMatchObject([{ kind: "number" }])
@@ -175,6 +181,7 @@ describe("a difference", () => {
     "a minute from now",
     "0b9f6a52-8f0e-4d0b-9a53-2f6c1d7e8a90",
     "5f3a9c1",
+    "eyJhbGciOiJIUzI1NiJ9.f+dlRGI/ltQA4hxJ0wyU0g/mGng4=",
     "sqklyVECJx3069_7qEabc",
   ])("masks %s, but no amount or date beside it", (value) => {
     expect(mask(`${value} 1,250.00 on 2030-01-31`)).toBe("… 1,250.00 on 2030-01-31")

@@ -40,9 +40,10 @@ export function unusableControls(moments: readonly Moment[], pair: Pair): readon
       if (!screen) return []
       const { device, menu } = screen
       return obstructedControls(previous, screen).flatMap(({ old, own, obstacle }): readonly Failure[] => {
-        // Hiding and disabling are often deliberate, and nothing else is.
+        // A control is often hidden or turned off on purpose, but hardly ever covered or clipped.
         const matters = old.isRequired || useful.has(old.key) || (menu && old.kind === "link")
-        if (obstacle === "disabled" || (obstacle === "hidden" && !matters)) return []
+        if (obstacle === "disabled" || ((obstacle === "hidden" || obstacle === "unresponsive") && !matters))
+          return []
         const hasOtherWay = [after.page, anywhere].some((page) => ways.has(`${device} ${page} ${old.id}`))
         if (hasOtherWay || isReplaced(old, obstacle, previous, screen)) return []
         return [

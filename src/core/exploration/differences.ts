@@ -1,6 +1,6 @@
 import type { ChangedValue } from "../model/exploration.ts"
 import { hasFailed, pageBefore, quoted, wasDone } from "./failure.ts"
-import { mask, withoutMarkers, withoutNumbers } from "./mask.ts"
+import { mask, masked, withoutMarkers, withoutNumbers } from "./mask.ts"
 import type { Run, StepResult } from "./run.ts"
 import type { MarkedScreens } from "./screen.ts"
 import { type Runs, type Sides, sidesAt } from "./sides.ts"
@@ -125,7 +125,16 @@ function changedLines([before, after]: Sides): readonly ChangedValue[] {
       ...varying,
       ...surplus(own, old).filter(isComparable),
     ])
-    return changes.filter(({ after }) => varying.length === 0 || (after !== "" && !varying.includes(after)))
+    // A token may happen to be masked in full in both runs of one release, and only in part in the other's.
+    const hasTokens = [old, own].some(
+      ([a = [], b = a]) => surplus([a], [b]).length + surplus([b], [a]).length > 0,
+    )
+    return changes
+      .filter(
+        ({ before, after }) =>
+          !hasTokens || (before !== "" && after !== "") || !(before + after).includes(masked),
+      )
+      .filter(({ after }) => varying.length === 0 || (after !== "" && !varying.includes(after)))
   })
   const isAboutOrder = ({ before, after }: ChangedValue): boolean =>
     (before || after).startsWith("Order of entries")

@@ -119,7 +119,7 @@ export class Frontier {
 
   /** Makes the task's family less attractive, so that no long menu takes all the steps. */
   tried({ family, control }: Task, wasFruitful: boolean): void {
-    this.#fatigue.set(family, (this.#fatigue.get(family) ?? 0) + (wasFruitful ? 0.3 : 0.8))
+    this.#fatigue.set(family, (this.#fatigue.get(family) ?? 0) + (wasFruitful ? 0.5 : 0.8))
     if (control.kind !== "link") return
     const pattern = patternOf(control)
     this.#repetitions.set(pattern, this.#wasPageKnown ? (this.#repetitions.get(pattern) ?? 0) + 1 : 0)

@@ -16,7 +16,7 @@ import { markersIn } from "../in-page/describe.ts"
 import type { Site } from "../protocol.ts"
 import { click, enter, press } from "./input.ts"
 import { type Match, matchControl, matchFields, matchForm } from "./match.ts"
-import { Screens } from "./screens.ts"
+import { Screens, type Visit } from "./screens.ts"
 import { pathOf, shapeOf } from "./site.ts"
 import { Tab } from "./tab.ts"
 import type { Network } from "./traffic.ts"
@@ -159,18 +159,17 @@ export class Journey {
     // The response to a submission may repeat a value that was never stored.
     const reads = allData.filter((line) => action.kind !== "submit" || line.startsWith("GET "))
     const staysOnPage = view.url === before.url && !activity.requests.some(({ isPage }) => isPage)
-    if (!staysOnPage) await tab.movePointerAway()
     await screenshot()
     const isReloadable = activity.isFresh && action.kind !== "submit"
-    const isInspected = step.inspection !== undefined || this.#showsSomethingNew(view, staysOnPage)
-    const screens = isInspected
-      ? await this.#screens.inspect({ tab, view, isReloadable, menus: step.inspection?.menus, searches })
-      : []
-    const mayDiffer = isInspected && (staysOnPage || !(await tab.call("isAsLastRead")))
-    const left = mayDiffer ? await this.#look(visitor) : view
-    const changesPage = revealedBetween(view, left).length + revealedBetween(left, view).length > 0
-    const menus = screens.flatMap(({ device, menu }) => (menu ? [{ device, id: menu.id }] : []))
-    return this.#add({ ...(isInspected && { inspection: { menus, changesPage } }), ...step }, view, {
+    const { inspection, screens = [] } =
+      step.inspection || this.#showsSomethingNew(view, staysOnPage)
+        ? await this.#inspect(
+            visitor,
+            { tab, view, isReloadable, menus: step.inspection?.menus, searches },
+            staysOnPage,
+          )
+        : {}
+    return this.#add({ inspection, ...step }, view, {
       entered: [],
       screens,
       revealed: staysOnPage ? revealedBetween(before, view) : [],
@@ -230,6 +229,22 @@ export class Journey {
     if (to === undefined) await sleep(inputTimerMs)
     else await (typeof to === "string" ? tab.load(to) : press(tab, to.handle))
     return this.#rest(visitor, inputTimerMs)
+  }
+
+  /** `mayHaveMenu`: a style sheet may have opened one, which closes without a change of the document. */
+  async #inspect(
+    visitor: Visitor,
+    visit: Visit,
+    mayHaveMenu: boolean,
+  ): Promise<Pick<Step, "inspection"> & Pick<StepResult, "screens">> {
+    const { tab, view } = visit
+    const screens = await this.#screens.inspect(visit)
+    const menus = screens.flatMap(({ device, menu }) => (menu ? [{ device, id: menu.id }] : []))
+    const left = mayHaveMenu || !(await tab.call("isAsLastRead")) ? await this.#look(visitor) : view
+    const isReloaded = menus.some(({ device }) => device === "phone")
+    const changesPage =
+      isReloaded || revealedBetween(view, left).length + revealedBetween(left, view).length > 0
+    return { screens, inspection: { menus, changesPage } }
   }
 
   /** Whether a recording has reached a new kind of page, a new control, or a page that now has more content. */

@@ -128,9 +128,13 @@ class Recorder {
       walker.frontier.tried(task, walker.forms > forms)
       this.#notePage()
       if (isLast && hints.signOut.test(wordsOf(task.control))) return
-      if (this.#isSignedIn && this.#accounts.asksToSignIn(walker.view) && this.#signIns++ < maxSignIns)
-        await this.#accounts.signIn(walker)
+      await this.#staySignedIn()
     }
+  }
+
+  async #staySignedIn(): Promise<void> {
+    if (this.#isSignedIn && this.#accounts.asksToSignIn(this.#first.view) && this.#signIns++ < maxSignIns)
+      await this.#accounts.signIn(this.#first)
   }
 
   async #try({ control, step, route }: Task): Promise<void> {
@@ -209,6 +213,7 @@ class Recorder {
       journey.skip({ visitor: "first", action: { kind: "spare" } }, "omitted")
     // Every run continues from the same page.
     if (links.length > 0) await this.#first.step({ kind: "open", path: "/" })
+    await this.#staySignedIn()
     return { at, links }
   }
 

@@ -8,7 +8,7 @@ import { hints } from "./vocabulary.ts"
 
 type Handled = ScreenControl & { readonly handle: number }
 
-type Visit = {
+export type Visit = {
   readonly tab: Tab
   readonly view: View
   /** Loading its address again gives the same page. */
@@ -73,9 +73,8 @@ export class Screens {
   }
 
   async #prepare(tab: Tab, device: Device): Promise<void> {
-    if (device === "phone") await tab.movePointerAway()
-    const isResized = await tab.resize(device)
-    if ((await tab.call("scrollToStart")) || isResized) await tab.settle(resizeTimerMs)
+    const changes = [await tab.movePointerAway(), await tab.resize(device), await tab.call("scrollToStart")]
+    if (changes.includes(true)) await tab.settle(resizeTimerMs)
   }
 
   async #reload({ tab, view, isReloadable }: Visit): Promise<void> {
@@ -200,7 +199,10 @@ export class Screens {
       })
     }
     await restart()
-    for (const { handle, obstacle } of (await remaining()).slice(0, maxMenusOfPage)) {
+    const obstructed = await remaining()
+    // A control that the page lacks when it loads at this width was removed, which is no finding.
+    this.found.push(...searches.filter(({ id }) => !obstructed.some((control) => control.id === id)))
+    for (const { handle, obstacle } of obstructed.slice(0, maxMenusOfPage)) {
       await (obstacle === "covered" ? uncover(tab, handle) : hoverNear(tab, handle))
       if ((await remaining()).length === 0) return
     }

@@ -13,7 +13,7 @@ import { type View, viewOf } from "./view.ts"
 const maxBusyMs = 2_500
 const maxSettleMs = responseTimeoutMs + 5_000
 const scriptTimeoutMs = 30_000
-const actionTimeoutMs = 5_000
+const actionTimeoutMs = 10_000
 const maxPictureHeight = 2_400
 
 export const viewports = {
@@ -113,10 +113,12 @@ export class Tab {
     return this.#send(this.#page.mouse.click(x, y))
   }
 
-  /** Otherwise, whatever comes to lie under the pointer would open or change its color. */
-  async movePointerAway(): Promise<void> {
-    if (this.#hasPointer) await this.#send(this.#page.mouse.move(-10, -10))
+  /** Otherwise, whatever comes to lie under the pointer would open or change its color. Returns whether it has moved. */
+  async movePointerAway(): Promise<boolean> {
+    if (!this.#hasPointer) return false
     this.#hasPointer = false
+    await this.#send(this.#page.mouse.move(-10, -10))
+    return true
   }
 
   /** Returns whether the width has changed. The session that takes pictures sets it, because a picture resets any other's. */

@@ -10,6 +10,8 @@ import { Frontier, type Route } from "./frontier.ts"
 import type { Journey } from "./journey.ts"
 import { controlsIn, type Form, type Located, type View } from "./view.ts"
 
+const maxRouteLength = 4
+
 /** Takes new steps as one visitor. It knows the way back to each page, and collects the controls on it. */
 export class Walker {
   readonly visitor: Visitor
@@ -21,6 +23,8 @@ export class Walker {
   /** The forms that it has met so far. */
   forms = 0
   readonly #journey: Journey
+  /** By key: the way on which each control of the present page has first appeared. */
+  readonly #routes = new Map<string, Route>()
 
   constructor(journey: Journey, visitor: Visitor) {
     this.#journey = journey
@@ -37,9 +41,14 @@ export class Walker {
     const view = this.#journey.views[step]
     if (!view) return observation
     // A link may open a dialog instead of a page.
-    const staysOnPage =
-      (action.kind === "press" || action.kind === "follow") && view.url === url && !observation.isFresh
-    this.route = staysOnPage ? [...this.route, action].slice(0, 4) : [{ kind: "return", step }]
+    const used = action.kind === "press" ? action.button : action.kind === "follow" ? action.link : undefined
+    const staysOnPage = used && view.url === url && !observation.isFresh
+    if (!staysOnPage) this.#routes.clear()
+    this.route = staysOnPage
+      ? [...(this.#routes.get(used.key) ?? this.route), action].slice(0, maxRouteLength)
+      : [{ kind: "return", step }]
+    for (const { control, isVisible } of controlsIn(view))
+      if (isVisible && !this.#routes.has(control.key)) this.#routes.set(control.key, this.route)
     this.forms += this.frontier.add(view, step, this.route, this.depth + 1)
     return observation
   }

@@ -45,8 +45,8 @@ describe.skipIf(noBrowser)("an exploration of menus and layout", () => {
     expect(findings.map(({ because }) => because).sort()).toEqual(expected.sort())
   })
 
-  it("finds the way past a new dialog, into a new panel, and to a link that now needs the pointer", async () => {
-    const { summary } = await compare("welcome,folded,hover-actions")
+  it("finds the way past a new dialog and message, into a new panel, and to a link that now needs the pointer", async () => {
+    const { summary } = await compare("welcome,toast,folded,hover-actions")
     expect(summary).toMatchObject({ findings: [], skippedSteps: 0 })
     expect(summary.differences).toBeGreaterThan(0)
   })

@@ -62,10 +62,10 @@ describe.skipIf(noBrowser)("an exploration", () => {
     )
   })
 
-  it("follows renamed and moved controls, and shows a changed total first", async () => {
+  it("follows renamed and moved controls, and shows a changed total before any changed text", async () => {
     const { summary, differences } = await compare("redesign,total")
     expect(summary).toMatchObject({ findings: [], skippedSteps: 0 })
-    expect(differences[0]?.changes[0]).toEqual({
+    expect(differences.flatMap(({ changes }) => changes).find(({ kind }) => kind !== "obstacle")).toEqual({
       kind: "number",
       before: "Total: 0 hours",
       after: "Total: 1 hours",

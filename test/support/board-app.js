@@ -32,6 +32,8 @@ const style = `<style>
 
 const welcome = `<dialog id="welcome">Welcome! <button onclick="welcome.close(); localStorage.seen = 1">Got it</button></dialog>
   <script>if (!localStorage.seen) welcome.showModal()</script>`
+const toast = `<p id="toast" style="position: fixed; inset: 0; margin: 0; background: white">Hello</p>
+  <script>setTimeout(() => toast.remove(), 4_000)</script>`
 const chapters = [..."abcdefghijklmnop"].map((letter) => `<a href="/chapter-${letter}">Chapter ${letter}</a>`)
 
 const pages = {
@@ -44,7 +46,7 @@ const pages = {
     <ul>${posts.map((title) => `<li>${escaped(title)}</li>`).join("")}</ul>${only("chapters", chapters.join(" "))}`,
   "/new": () => `<h1>New post</h1><form method="post"><label>Title <input name="title"></label>
     <label>Text <textarea name="text"></textarea></label><label>Protect with <input type="password" name="secret"></label>
-    <button id="save" onclick="return event.isTrusted" ${only("disabled-save", "disabled")}>Save</button></form>`,
+    <button id="save" onclick="return event.isTrusted" ${only("disabled-save", "disabled")}>Save</button></form>${only("toast", toast)}`,
   "/rules": () => `<h1>Rules</h1><p id="rule">Be kind to each other</p>
     ${only("folded", "<details><summary>Help</summary>")}
     <button onclick="tips.classList.toggle('open')">Tips</button><p id="tips">Be brief.</p>${only("folded", "</details>")}`,

@@ -181,6 +181,7 @@ describe("a difference", () => {
     "a minute from now",
     "0b9f6a52-8f0e-4d0b-9a53-2f6c1d7e8a90",
     "5f3a9c1",
+    "59m28s",
     "eyJhbGciOiJIUzI1NiJ9.f+dlRGI/ltQA4hxJ0wyU0g/mGng4=",
     "sqklyVECJx3069_7qEabc",
   ])("masks %s, but no amount or date beside it", (value) => {

@@ -9,7 +9,7 @@ const varying: readonly RegExp[] = [
   /\b(?=[a-f]*\d)(?=\d*[a-f])[\da-f]{7,}\b|\b1\d{9}(\d{3})?(\.\d+)?\b/g,
   /(?<![\w+=-])(?=[\w+=-]{0,200}\d)(?=[\w+=-]{0,200}[A-Z])[\w+=-]{16,}/g,
   /\b(\d+|an?|(a )?few|less than an?|about an?) ?(s|m|secs?|seconds?|mins?|minutes?|moments?)(,? \d+ \w+)? (ago|from now)\b|\bjust now\b/gi,
-  /\b\d+(\.\d+)? ?ms\b/g,
+  /\b\d+(\.\d+)? ?ms\b|\b(\d+h)?\d+m\d+s\b/g,
 ]
 
 /** A text without identifiers, tokens and times. One repetition does not reveal all of them. */

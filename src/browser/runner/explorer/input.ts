@@ -7,7 +7,7 @@ import { hints } from "./vocabulary.ts"
 /** `gone`: the page has replaced the control, or never held still. */
 export type ClickResult = "clicked" | "gone" | Obstacle
 
-const reactionMs = 300
+const [reactionMs, messageMs] = [300, 10_000]
 const maxDismissals = 3
 
 /** Clicks a control as it is, with the mouse. */
@@ -51,7 +51,8 @@ export async function uncover(tab: Tab, handle: number): Promise<boolean> {
   )
   for (const button of dismissals.slice(0, maxDismissals))
     if (await isFreeAfter(click(tab, button.handle))) return true
-  return isFreeAfter(tab.pressEscape())
+  // A message may go away by itself.
+  return (await isFreeAfter(tab.settle(messageMs))) || isFreeAfter(tab.pressEscape())
 }
 
 /** Enters a value, and returns what the field then holds. */

@@ -45,6 +45,7 @@ export class Screens {
     const screens: Screen[] = []
     let onDesktop: readonly Handled[] = []
     let isDisturbed = false
+    await tab.call("holdLongTimers", true)
     for (const device of ["desktop", "phone"] as const) {
       await this.#prepare(tab, device)
       const controls = await this.#controls(visit)
@@ -64,6 +65,7 @@ export class Screens {
         await tab.movePointerAway()
       }
     }
+    await tab.call("holdLongTimers", false)
     for (const searches of Map.groupBy(visit.searches, ({ device, menu }) => `${device} ${menu}`).values())
       await this.#search(visit, searches)
     await tab.resize("desktop")

@@ -64,8 +64,9 @@ export class Tab {
   ): Promise<Awaited<ReturnType<InPage[Name]>> | undefined> {
     // A string passes the browser's protocol much faster than an object.
     const code = `(async () => JSON.stringify([await __immunity.${name}(...${JSON.stringify(args)})]))()`
-    const result = await this.#inTime(this.#page.evaluate<string>(code).catch(() => "[]"))
-    return JSON.parse(result)[0] ?? undefined
+    const evaluation = this.#session.send("Runtime.evaluate", { expression: code, awaitPromise: true })
+    const response = await this.#inTime(evaluation.catch(() => undefined))
+    return JSON.parse(response?.result.value ?? "[]")[0] ?? undefined
   }
 
   /** Resolves with the lines of the file, if the address leads to a download instead of a page. */

@@ -8,6 +8,11 @@ export function isAsLastRead(): boolean {
   return pageState().changesAtReading === pageState().changes
 }
 
+/** Otherwise, the speed of the machine would decide which screens still show a message that goes away by itself. */
+export function holdLongTimers(holds: boolean): void {
+  pageState().holdsLongTimers = holds
+}
+
 /** Runs before the page's own scripts. */
 export function watchActivity(): PageState {
   const state: PageState = {
@@ -49,22 +54,26 @@ export function watchActivity(): PageState {
 export function watchTimers(): Map<number, number> {
   const [set, clear] = [window.setTimeout.bind(window), window.clearTimeout.bind(window)]
   const timers = new Map<number, number>()
+  const held = new Map<number, number>()
   const firings = new Map<string, number>()
   Object.assign(window, {
     setTimeout(handler: TimerHandler, delay = 0, ...args: unknown[]): number {
       if (typeof handler !== "function") return set(handler, delay, ...args)
       const key = `${delay} ${String(handler).slice(0, 100)}`
-      const id: number = set(() => {
+      const fire = (): void => {
+        if (pageState().holdsLongTimers && delay > 1_500) return void held.set(id, set(fire, 200))
+        held.delete(id)
         timers.delete(id)
         firings.set(key, (firings.get(key) ?? 0) + 1)
         handler.apply(window, args)
-      }, delay)
+      }
+      const id: number = set(fire, delay)
       if ((firings.get(key) ?? 0) < 5) timers.set(id, Number(delay) || 0)
       return id
     },
     clearTimeout(id: number): void {
       timers.delete(id)
-      clear(id)
+      clear(held.get(id) ?? id)
     },
   })
   window.addEventListener("click", () => firings.clear(), true)

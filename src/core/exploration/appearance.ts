@@ -82,14 +82,13 @@ function layoutChangesOf({ sides, text, isExplainedByText }: Compared): readonly
 
 /** Pictures show what geometry does not, such as an icon or a border. Where something has moved, they add nothing. */
 export function picturesToCompare(runs: Runs): readonly PictureComparison[] {
-  const hasSameDesign = ({ before, after }: Compared): number => Number(before.design === after.design)
+  const hasSameDesign = ({ before, after }: Compared): boolean => before.design === after.design
   return screensIn(runs, runs.steps.length)
-    .toSorted((a, b) => hasSameDesign(a) - hasSameDesign(b))
+    .toSorted((a, b) => Number(hasSameDesign(a)) - Number(hasSameDesign(b)))
     .flatMap((compared): readonly PictureComparison[] => {
       const {
         key,
         sides,
-        isExplainedByText,
         after: { width },
       } = compared
       const screens = sides.flat()
@@ -107,11 +106,12 @@ export function picturesToCompare(runs: Runs): readonly PictureComparison[] {
       const images = boxes.flatMap(({ kind, bounds, isSteady }) =>
         kind === "image" && isSteady ? [bounds] : [],
       )
-      if (isExplainedByText && images.length === 0) return []
+      // With the same design, anything but an image differs only in how the browser has rounded it.
+      if (hasSameDesign(compared) && images.length === 0) return []
       const ignored = boxes
         .filter(({ isSteady }) => !isSteady)
         .map(({ bounds: [, y, , height] }): Rect => [0, y - 12, width, height + 24])
-      return [{ key, pictures: [before, after], within: isExplainedByText ? images : [], ignored }]
+      return [{ key, pictures: [before, after], within: hasSameDesign(compared) ? images : [], ignored }]
     })
     .slice(0, maxPictures)
 }

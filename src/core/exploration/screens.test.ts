@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest"
+import { picturesToCompare } from "./appearance.ts"
 import { compareRuns } from "./compare.ts"
 import { describeExploration, showsNoChange } from "./describe.ts"
 import { asRecording } from "./repetition.ts"
@@ -88,6 +89,17 @@ describe("a box that has moved", () => {
     expect(changes([at(30, 1), at(60, 1)], [at(90, 2), at(90, 2)])).toEqual([])
     expect(changes([at(30, 1, "w"), at(30, 1, "x")], [at(90, 1, "y"), at(90, 1, "z")])).toEqual([])
   })
+})
+
+it("compares only the images in the picture of a page whose design is the same", () => {
+  const logo: Box = { kind: "image", name: "Logo", bounds: [0, 0, 50, 50], style: "" }
+  const areasOf = (design: number, boxes: Box[]) =>
+    picturesToCompare({
+      steps: [open],
+      baselines: [runOf(showing({ boxes, picture: "a" }))],
+      candidates: [runOf(showing({ boxes, picture: "b", design }))],
+    }).map(({ within }) => within)
+  expect([areasOf(1, []), areasOf(1, [logo]), areasOf(2, [logo])]).toEqual([[], [[logo.bounds]], [[]]])
 })
 
 it("counts a form as lost only if the previous release has it in every run", () => {

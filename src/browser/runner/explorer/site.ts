@@ -35,6 +35,8 @@ export function isolationFlags(site: Site): readonly string[] {
     "--force-webrtc-ip-handling-policy=disable_non_proxied_udp",
     "--js-flags=--max-old-space-size=768",
     "--disable-site-isolation-trials",
+    // Otherwise, a picture depends on which parts of the page were drawn again.
+    "--disable-partial-raster",
     "--renderer-process-limit=3",
     `--disable-features=${disabledFeatures.join(",")}`,
   ]

@@ -51,6 +51,10 @@ describe.skipIf(noBrowser)("an exploration of menus and layout", () => {
     expect(summary.differences).toBeGreaterThan(0)
   })
 
+  it("does not take a response that the page never reads for a missing one", async () => {
+    expect((await compare("no-store")).findings).toEqual([])
+  })
+
   it("shows what looks broken first, marks it, and stops nothing", async () => {
     const { findings, differences } = await compare("overlap,cut-off,sideways,border")
     expect(findings).toEqual([])

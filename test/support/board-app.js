@@ -52,7 +52,7 @@ const pages = {
     <button onclick="tips.classList.toggle('open')">Tips</button><p id="tips">Be brief.</p>${only("folded", "</details>")}`,
   "/people": () =>
     `<h1>People</h1><p id="actions" style="margin-top: 1500px">Ana <a href="/contact">Contact</a></p>`,
-  "/archive": () => `<h1>Archive</h1><div id="seal"></div>`,
+  "/archive": () => `<h1>Archive</h1><div id="seal"></div><script>fetch("/ping")</script>`,
   "/chapter-p": () => `<h1>${only("new-ending", "A new ending") || "The end"}</h1>`,
 }
 
@@ -62,6 +62,8 @@ createServer(async (request, response) => {
     posts.push(new URLSearchParams(await text(request)).get("title"))
     return response.writeHead(303, { location: "/" }).end()
   }
+  if (path === "/ping")
+    return response.writeHead(200, { "cache-control": only("no-store", "no-store") }).end("pong")
   if (path === "/feed")
     return response
       .writeHead(only("broken-feed", 500) || 200, { "content-type": "application/atom+xml" })

@@ -2,7 +2,7 @@ import fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { compareRuns } from "./compare.ts"
 import { mask } from "./mask.ts"
-import { complete, page } from "./run.fixture.ts"
+import { complete, form, page } from "./run.fixture.ts"
 import type { FieldValue, Run, Step, StepResult, Visitor } from "./run.ts"
 
 const status = (code: number, endpoint = "GET /") => ({
@@ -65,16 +65,6 @@ describe("a failure", () => {
 
 describe("a saved value that another field no longer holds", () => {
   const typed = { form: "add", name: "name", label: "Name", value: "Kwibalab", marker: "kwibalab" }
-  const form = {
-    kind: "form",
-    key: "add",
-    label: "",
-    name: "",
-    address: "",
-    classes: "",
-    place: "",
-    entry: "",
-  } as const
   const steps: Step[] = [
     { visitor: "first", action: { kind: "submit", form, fields: [], purpose: "data", attempt: 0 } },
     { visitor: "first", action: { kind: "open", path: "/bill" } },
@@ -182,6 +172,7 @@ describe("a difference", () => {
     "0b9f6a52-8f0e-4d0b-9a53-2f6c1d7e8a90",
     "5f3a9c1",
     "59m28s",
+    "immunity-throwaway-abcdef",
     "eyJhbGciOiJIUzI1NiJ9.f+dlRGI/ltQA4hxJ0wyU0g/mGng4=",
     "sqklyVECJx3069_7qEabc",
   ])("masks %s, but no amount or date beside it", (value) => {

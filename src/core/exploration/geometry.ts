@@ -110,7 +110,12 @@ export function changedBoxes(before: Screen, after: Screen, text: string): reado
     const moved = Math.min(...shifts.map((other) => distance(shift, other)))
     if (moved >= minShiftPixels) shifts.push(shift)
     const resized = old.name === own.name ? distance(old.bounds.slice(2), own.bounds.slice(2)) : 0
-    if (old.style !== own.style) return change(`${old.style} ${own.style}`, 20, ({ style }) => `is ${style}`)
-    return Math.max(moved, resized) >= minShiftPixels ? change(subject, Math.max(moved, resized), place) : []
+    const extent = Math.max(moved, resized)
+    return [
+      ...(extent >= minShiftPixels ? change(subject, extent, place) : []),
+      ...(old.style === own.style
+        ? []
+        : change(`${old.style} ${own.style}`, minShiftPixels, ({ style }) => `is ${style}`)),
+    ]
   })
 }

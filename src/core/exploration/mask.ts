@@ -2,6 +2,8 @@
 export const masked = "…"
 
 const varying: readonly RegExp[] = [
+  // Each release has its own folder, which an error message may name.
+  /immunity-throwaway-\w+/g,
   /(?<![\w+/=.-])(?=[\w+/=.-]{0,200}\d)(?=[\w+/=.-]{0,200}[A-Z]{2})[\w+/=.-]{40,}/g,
   /\b\d{4}-\d\d-\d\dT\d\d:\d\d[\d:.]*(Z|[+-][\d:]+)?|\b\d{8}T\d{6}Z?/g,
   /\b\d\d?:\d\d(:\d\d([.,]\d+)?)?( ?[ap]\.?m\b\.?)?/gi,

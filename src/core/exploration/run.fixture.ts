@@ -24,3 +24,14 @@ export const page: StepResult = {
 }
 
 export const complete = { blockedHosts: [], otherWays: [], isOutOfTime: false }
+
+export const form = {
+  kind: "form",
+  key: "add",
+  label: "",
+  name: "",
+  address: "",
+  classes: "",
+  place: "",
+  entry: "",
+} as const

@@ -4,7 +4,7 @@ import { compareRuns } from "./compare.ts"
 import { describeExploration, showsNoChange } from "./describe.ts"
 import { asRecording } from "./repetition.ts"
 import { reportOf } from "./report.ts"
-import { complete, page } from "./run.fixture.ts"
+import { complete, form, page } from "./run.fixture.ts"
 import type { Recording, Run, Step, StepResult } from "./run.ts"
 import type { Box, Screen, ScreenControl } from "./screen.ts"
 
@@ -85,6 +85,14 @@ describe("a box that has moved", () => {
     expect(changes([at(30, 1), at(30, 1)], [at(90, 2), at(90, 2)])).toEqual(['"Total" is 50×20 at 0, 90'])
   })
 
+  it("is shown although its color has changed too", () => {
+    const [before, after] = [box("Total", 30), { ...box("Total", 90), style: "red" }]
+    expect(changes([runOf(showing({ boxes: [before] }))], [runOf(showing({ boxes: [after] }))])).toEqual([
+      '"Total" is 50×20 at 0, 90',
+      '"Total" is red',
+    ])
+  })
+
   it("does not count if it moves between runs of the previous release, or only because a text varies", () => {
     expect(changes([at(30, 1), at(60, 1)], [at(90, 2), at(90, 2)])).toEqual([])
     expect(changes([at(30, 1, "w"), at(30, 1, "x")], [at(90, 1, "y"), at(90, 1, "z")])).toEqual([])
@@ -103,16 +111,6 @@ it("compares only the images in the picture of a page whose design is the same",
 })
 
 it("counts a form as lost only if the previous release has it in every run", () => {
-  const form = {
-    kind: "form",
-    key: "acl[start][@ALL]",
-    label: "",
-    name: "",
-    address: "",
-    classes: "",
-    place: "",
-    entry: "",
-  } as const
   const steps: Step[] = [
     open,
     { visitor: "first", action: { kind: "submit", form, fields: [], purpose: "data", attempt: 0 } },

@@ -31,6 +31,7 @@ export class Traffic {
   readonly #site: Site
   readonly #network: Network
   readonly #pending = new Map<Request, number>()
+  readonly #respondedAt = new WeakMap<Request, number>()
   #requests: SeenRequest[] = []
   #problems: StepResult["problems"][number][] = []
   #bodies: Promise<readonly string[]>[] = []
@@ -78,12 +79,15 @@ export class Traffic {
   isWaiting(): boolean {
     const now = performance.now()
     for (const [request, startedAt] of this.#pending) {
+      const respondedAt = this.#respondedAt.get(request)
       const endpoint = this.#endpointOf(request)
       const mayStream =
         isData(request) && request.method() === "GET" && !this.#network.responsive.has(endpoint)
-      if (now - startedAt < (mayStream ? streamAfterMs : responseTimeoutMs)) continue
+      // Chromium may never report the end of a response whose body the page does not read.
+      const limit = mayStream || respondedAt !== undefined ? streamAfterMs : responseTimeoutMs
+      if (now - (respondedAt ?? startedAt) < limit) continue
       if (mayStream) this.#network.streams.add(endpoint)
-      else this.#responded(request, 0)
+      else if (respondedAt === undefined) this.#responded(request, 0)
       this.#pending.delete(request)
     }
     return this.#pending.size > 0 || now - this.#messageAt < replyToMessageMs
@@ -122,6 +126,7 @@ export class Traffic {
 
   #responded(request: Request, status: number): void {
     if (!this.#pending.has(request) || !belongsTo(this.#site, request.url())) return
+    if (isData(request)) this.#respondedAt.set(request, performance.now())
     const isPage = this.#isPage(request)
     if (isPage) {
       this.#isFresh = request.method() === "GET"

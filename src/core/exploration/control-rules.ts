@@ -1,5 +1,5 @@
 import { type Failure, hasWritten, type Moment, type Pair, quoted, wasDone } from "./failure.ts"
-import type { Obstacle, Rect, Screen, ScreenControl } from "./screen.ts"
+import { gapBetween, type Obstacle, type Screen, type ScreenControl } from "./screen.ts"
 import { counterpartOf } from "./sides.ts"
 
 /** Each continues "the button is". */
@@ -90,7 +90,7 @@ const usefulKeys = ({ steps, recorded }: Pair): ReadonlySet<string> =>
     }),
   )
 
-/** Whether a control that has become usable stands in for it, as an editor does for a text area. */
+/** Whether a control that has become usable replaces it, as an editor may replace a text area. */
 function isReplaced(old: ScreenControl, obstacle: Obstacle, before: Screen, after: Screen): boolean {
   const earlier = new Set(before.controls.flatMap(({ id, obstacle }) => (obstacle ? [] : id)))
   const mayGiveWay = obstacle === "hidden" || old.kind === "field"
@@ -99,13 +99,11 @@ function isReplaced(old: ScreenControl, obstacle: Obstacle, before: Screen, afte
     .some(
       ({ kind, label, bounds, isRequired }) =>
         (label !== "" && label === old.label) ||
-        (mayGiveWay && (isNear(bounds, old.bounds) || (kind === old.kind && isRequired && old.isRequired))),
+        (mayGiveWay &&
+          (gapBetween(bounds, old.bounds) <= replacementDistance ||
+            (kind === old.kind && isRequired && old.isRequired))),
     )
 }
-
-const isNear = ([x, y, width, height]: Rect, [left, top, otherWidth, otherHeight]: Rect): boolean =>
-  Math.max(x - left - otherWidth, left - x - width, y - top - otherHeight, top - y - height) <=
-  replacementDistance
 
 /** A button may be disabled or covered only once its form is filled in, which no screen shows. */
 function blockedSubmissions(

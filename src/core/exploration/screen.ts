@@ -1,4 +1,4 @@
-// What a user sees of a page. The browser's process imports only these types.
+// What a user sees of a page. The browser's process imports only the types.
 
 export type Device = "desktop" | "phone"
 
@@ -68,3 +68,7 @@ export type Search = {
 export type MarkedScreens = Readonly<
   Record<"before" | "after", { readonly screen: Screen; readonly marks: readonly Rect[] }>
 >
+
+/** The pixels between two rectangles; negative if they overlap. */
+export const gapBetween = (a: Rect, b: Rect): number =>
+  Math.max(a[0] - b[0] - b[2], b[0] - a[0] - a[2], a[1] - b[1] - b[3], b[1] - a[1] - a[3])

@@ -4,7 +4,7 @@ import pixelmatch from "pixelmatch"
 import { PNG } from "pngjs"
 import { readOutput } from "../../browser/run-browser.ts"
 import type { PictureComparison } from "../../core/exploration/appearance.ts"
-import type { Rect } from "../../core/exploration/screen.ts"
+import { gapBetween, type Rect } from "../../core/exploration/screen.ts"
 
 const [maxBytes, maxPixels] = [12_000_000, 4_000_000]
 /** Pictures are compared in squares of this size, of which one counts as changed with this many pixels. */
@@ -69,8 +69,7 @@ function changedCells(a: PNG, b: PNG): readonly Rect[] {
     .map(([cell]) => [(cell % columns) * cellSize, Math.floor(cell / columns) * cellSize, cellSize, cellSize])
 }
 
-const touches = (a: Rect, b: Rect, gap = -1): boolean =>
-  Math.max(a[0] - b[0] - b[2], b[0] - a[0] - a[2], a[1] - b[1] - b[3], b[1] - a[1] - a[3]) <= gap
+const touches = (a: Rect, b: Rect, gap = -1): boolean => gapBetween(a, b) <= gap
 
 /** Joins neighboring cells into rectangles. */
 function merged(cells: readonly Rect[]): readonly Rect[] {

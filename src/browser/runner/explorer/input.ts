@@ -51,7 +51,7 @@ export async function uncover(tab: Tab, handle: number): Promise<boolean> {
   )
   for (const button of dismissals.slice(0, maxDismissals))
     if (await isFreeAfter(click(tab, button.handle))) return true
-  // A message may go away by itself.
+  // A message may disappear after a timeout.
   return (await isFreeAfter(tab.settle(messageMs))) || isFreeAfter(tab.pressEscape())
 }
 

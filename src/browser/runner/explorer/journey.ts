@@ -3,7 +3,6 @@ import type { Browser } from "playwright-core"
 import type {
   Action,
   Control,
-  FieldValue,
   Plan,
   Run,
   Step,
@@ -14,14 +13,14 @@ import type {
 import type { Search } from "../../../core/exploration/screen.ts"
 import { markersIn } from "../in-page/describe.ts"
 import type { Site } from "../protocol.ts"
+import { contentOf, fieldValueOf, revealedBetween } from "./content.ts"
 import { click, enter, press } from "./input.ts"
 import { type Match, matchControl, matchFields, matchForm } from "./match.ts"
 import { Screens, type Visit } from "./screens.ts"
-import { pathOf, shapeOf } from "./site.ts"
 import { Tab } from "./tab.ts"
 import type { Network } from "./traffic.ts"
 import { entriesFor, hasLongText } from "./values.ts"
-import { controlsIn, type Field, type Form, kindOf, type Located, type View, wordsOf } from "./view.ts"
+import { controlsIn, type Form, kindOf, type Located, type View, wordsOf } from "./view.ts"
 import { hints } from "./vocabulary.ts"
 
 /** The way in which an action was carried out. */
@@ -388,38 +387,5 @@ export class Journey {
         }
       }),
     }
-  }
-}
-
-const fieldValueOf = (form: Form, { control, label, name, type, value }: Field): FieldValue => ({
-  form: form.control.key,
-  name: `${type} ${control.key}`,
-  label: label || name || type,
-  value,
-  ...((type === "select" || type === "radio") && { isChoice: true }),
-})
-
-function revealedBetween(before: View, after: View): readonly string[] {
-  const partsOf = (view: View): readonly string[] => [
-    ...view.text,
-    ...controlsIn(view).flatMap(({ isVisible, label, name }) => (isVisible ? label || name : [])),
-  ]
-  const earlier = new Set(partsOf(before))
-  return [...new Set(partsOf(after))].filter((part) => !earlier.has(part)).slice(0, 50)
-}
-
-function contentOf(site: Site, view: View) {
-  const { path, page, title, text, hasElements } = view
-  const links = [...view.links, ...view.otherLinks].filter(({ isVisible }) => isVisible)
-  return {
-    path: path.slice(0, 300),
-    page,
-    title,
-    text,
-    hasElements,
-    links: links.map(({ label, url }) => `${label} → ${shapeOf(pathOf(site, url))}`),
-    fields: view.forms.flatMap((form) =>
-      form.fields.filter(({ type }) => type !== "password").map((field) => fieldValueOf(form, field)),
-    ),
   }
 }

@@ -8,7 +8,7 @@ export function isAsLastRead(): boolean {
   return pageState().changesAtReading === pageState().changes
 }
 
-/** Otherwise, the speed of the machine would decide which screens still show a message that goes away by itself. */
+/** Otherwise, the speed of the machine would decide which screens still show a temporary message. */
 export function holdLongTimers(holds: boolean): void {
   pageState().holdsLongTimers = holds
 }

@@ -17,6 +17,7 @@ import { services as engines } from "../src/services/engines.ts"
 import { pathOf } from "../src/services/programs.ts"
 import { homeOf, readRecord } from "../src/services/records.ts"
 import { serviceServer } from "../src/services/service-server.ts"
+import { mongo } from "../src/services/services.fixture.ts"
 import { openServices } from "../src/services/services.ts"
 import { testFolder } from "../src/testing/folders.ts"
 import { serviceSpec } from "../src/testing/service-specs.ts"
@@ -122,7 +123,7 @@ ${search("one", 80)}`
 
   it.skipIf(!pathOf("mongodb"))("gets MongoDB with a login, as a replica set", async () => {
     const code = "db.notes.insertOne({}); db.isMaster().setName"
-    const call = `sh("$(command -v mongosh || echo mongo) --quiet $DATABASE_URL --eval '${code}'")`
+    const call = `sh(${JSON.stringify(mongo(code, "$DATABASE_URL"))})`
     expect(await pageOf("db: mongodb", [call])).toEqual(["app"])
   })
 

@@ -56,8 +56,9 @@ export async function runningService(first: ServiceSpec, engine = "none") {
   }
 }
 
-const mongo = (code: string) =>
-  `"$(command -v mongosh || echo mongo)" --quiet "mongodb://app:$PASSWORD@127.0.0.1:$PORT/app?authSource=admin" --eval '${code}'`
+/** Prints only the result. The shell of MongoDB 5 occasionally logs a line as it starts, despite `--quiet`. */
+export const mongo = (code: string, url = "mongodb://app:$PASSWORD@127.0.0.1:$PORT/app?authSource=admin") =>
+  `output=$("$(command -v mongosh || echo mongo)" --quiet "${url}" --eval '${code}') && echo "$output" | tail -1`
 const psql = (sql: string) => `psql -qAt "postgresql://app:$PASSWORD@127.0.0.1:$PORT/app" -c "${sql}"`
 const mysql = (sql: string) =>
   `mysql --no-defaults -N -h 127.0.0.1 -P "$PORT" -u app -p"$PASSWORD" app -e "${sql}"`

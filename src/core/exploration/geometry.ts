@@ -111,11 +111,13 @@ export function changedBoxes(before: Screen, after: Screen, text: string): reado
     if (moved >= minShiftPixels) shifts.push(shift)
     const resized = old.name === own.name ? distance(old.bounds.slice(2), own.bounds.slice(2)) : 0
     const extent = Math.max(moved, resized)
+    // With the same design, another style comes from the pointer or the focus, which the browser applies in its own time.
+    const isRestyled = old.style !== own.style && before.design !== after.design
     return [
       ...(extent >= minShiftPixels ? change(subject, extent, place) : []),
-      ...(old.style === own.style
-        ? []
-        : change(`${old.style} ${own.style}`, minShiftPixels, ({ style }) => `is ${style}`)),
+      ...(isRestyled
+        ? change(`${old.style} ${own.style}`, minShiftPixels, ({ style }) => `is ${style}`)
+        : []),
     ]
   })
 }

@@ -85,12 +85,13 @@ describe("a box that has moved", () => {
     expect(changes([at(30, 1), at(30, 1)], [at(90, 2), at(90, 2)])).toEqual(['"Total" is 50×20 at 0, 90'])
   })
 
-  it("is shown although its color has changed too", () => {
-    const [before, after] = [box("Total", 30), { ...box("Total", 90), style: "red" }]
-    expect(changes([runOf(showing({ boxes: [before] }))], [runOf(showing({ boxes: [after] }))])).toEqual([
-      '"Total" is 50×20 at 0, 90',
-      '"Total" is red',
-    ])
+  it("is shown with its new color, unless that can only come from the pointer or the focus", () => {
+    const before = [runOf(showing({ design: 1, boxes: [box("Total", 30)] }))]
+    const red = (design: number) => [
+      runOf(showing({ design, boxes: [{ ...box("Total", 90), style: "red" }] })),
+    ]
+    expect(changes(before, red(2))).toEqual(['"Total" is 50×20 at 0, 90', '"Total" is red'])
+    expect(changes(before, red(1))).toEqual(['"Total" is 50×20 at 0, 90'])
   })
 
   it("does not count if it moves between runs of the previous release, or only because a text varies", () => {

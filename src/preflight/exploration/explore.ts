@@ -17,6 +17,7 @@ import type { ExplorerOptions } from "../../ports/explorer.ts"
 import { changedAreas, markedExcerpt, readPicture } from "./pictures.ts"
 import { Recordings } from "./recordings.ts"
 import { ReleaseBrowser, type ReleaseBrowserOptions } from "./release-browser.ts"
+import { runBoth } from "./run-both.ts"
 
 type ReadImage = () => Promise<Buffer | undefined>
 
@@ -57,8 +58,7 @@ export async function explore(
   })
   const { run: first, steps } = replay
   const successor = !candidate.migratedBy && asRecording(recording, replay)
-  if (successor && recordings?.folderOf(candidate) !== recordings?.folderOf(baseline))
-    await recordings?.save(candidate, successor, after.workspace, baseline)
+  if (successor) await recordings?.save(candidate, successor, after.workspace, baseline)
   const runs = { steps, baselines: [recording.run], candidates: [first] }
   const omitted = stepsToOmit(recording, first)
   // After an omitted step, nothing has been compared with the same data yet.
@@ -96,9 +96,9 @@ export async function explore(
         ...screenshotsFor(wanted, side),
       },
     })
-    const [old, own] = await both(
-      before.replay(baseline, requestFor("before")),
-      after.replay(candidate, requestFor("after")),
+    const [old, own] = await runBoth(
+      () => before.replay(baseline, requestFor("before")),
+      () => after.replay(candidate, requestFor("after")),
     )
     runs.baselines.push(old.run)
     runs.candidates.push(own.run)
@@ -120,12 +120,6 @@ export async function explore(
     return name
   })
   return withScreenshots(result, await keepScreenshots(images, options.screenshotsIn))
-}
-
-/** Unlike `Promise.all`, it waits for both, so that no environment outlives its folder. */
-async function both<A, B>(a: Promise<A>, b: Promise<B>): Promise<readonly [A, B]> {
-  await Promise.allSettled([a, b])
-  return [await a, await b]
 }
 
 /** Returns the names of those that fit within the limits. */

@@ -33,7 +33,7 @@ export class Recordings {
 
   /**
    * Removes the oldest others, but never that of `inUse`. One that ran out of time is not kept, because it would cut
-   * short every later exploration.
+   * short every later exploration. A release keeps its first recording, so that its pictures do not pile up.
    */
   async save(
     release: ExploredRelease,
@@ -41,7 +41,7 @@ export class Recordings {
     picturesIn: string,
     inUse: ExploredRelease,
   ): Promise<void> {
-    if (recording.run.isOutOfTime) return
+    if (recording.run.isOutOfTime || (await this.of(release))) return
     const folder = this.folderOf(release)
     await mkdir(folder, { recursive: true, mode: 0o700 })
     const screens = recording.run.observations.flatMap(({ screens }) => screens)

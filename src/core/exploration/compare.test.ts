@@ -116,6 +116,11 @@ describe("a saved value that another field no longer holds", () => {
       expect(failures(stored("on"), stored("off"))).toEqual(['"on" in the field "Ben" comes back as "off"'])
     })
 
+    it("is not lost if it was empty, and now gets a default", () => {
+      const stored = (date: string) => run([box("Date", "")], [box("Date", date)])
+      expect(failures(stored(""), stored("2027-01-03"))).toEqual([])
+    })
+
     it("is not lost if only another of them has changed", () => {
       const suggested = (cem: string) => run(entered, [box("Ana", "on"), box("Ben", "on"), box("Cem", cem)])
       expect(failures(suggested("off"), suggested("on"))).toEqual([])
@@ -168,6 +173,8 @@ describe("a difference", () => {
     "2030-01-31T10:11:12.345Z",
     "10:11 PM",
     "3 seconds ago",
+    "one second ago",
+    "right now",
     "a minute from now",
     "0b9f6a52-8f0e-4d0b-9a53-2f6c1d7e8a90",
     "5f3a9c1",

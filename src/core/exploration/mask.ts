@@ -10,7 +10,7 @@ const varying: readonly RegExp[] = [
   /\b[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}\b/gi,
   /\b(?=[a-f]*\d)(?=\d*[a-f])[\da-f]{7,}\b|\b1\d{9}(\d{3})?(\.\d+)?\b/g,
   /(?<![\w+=-])(?=[\w+=-]{0,200}\d)(?=[\w+=-]{0,200}[A-Z])[\w+=-]{16,}/g,
-  /\b(\d+|an?|(a )?few|less than an?|about an?) ?(s|m|secs?|seconds?|mins?|minutes?|moments?)(,? \d+ \w+)? (ago|from now)\b|\bjust now\b/gi,
+  /\b(\d+|an?|one|(a )?few|less than an?|about an?) ?(s|m|secs?|seconds?|mins?|minutes?|moments?)(,? \d+ \w+)? (ago|from now)\b|\b(just|right) now\b/gi,
   /\b\d+(\.\d+)? ?ms\b|\b(\d+h)?\d+m\d+s\b/g,
 ]
 

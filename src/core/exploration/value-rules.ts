@@ -22,7 +22,8 @@ function failuresOfSubmission(
     candidate.observations.slice(loadedAt).some((observation) => shows(observation, marker))
   const values = before.entered.flatMap((old) => {
     const own = counterpartOf(old, before.entered, after.entered)
-    return own ? [{ old, own }] : []
+    // A field that was left empty has no value to lose, and may get a default.
+    return own && own.value !== "" ? [{ old, own }] : []
   })
   const divides = !values.some(({ own }) => isStored(own))
   const failures = values.flatMap(({ old, own }): readonly Failure[] => {

@@ -69,6 +69,11 @@ describe.skipIf(noBrowser)("an exploration of menus and layout", () => {
     expect(data.includes(Buffer.from([229, 72, 77, 255]))).toBe(true)
   })
 
+  it("creates the long entry although only an empty list has the button that led to its form", async () => {
+    const { differences } = await compare("empty-state,sideways", { previous: "empty-state" })
+    expect(differences[0]).toMatchObject({ page: "/", isPhone: true, changes: [{ kind: "sideways" }] })
+  })
+
   it("spends its last steps on a page that has changed, and lists those that it left out", async () => {
     const { summary, differences, leftOut } = await compare("chapters,new-ending", {
       previous: "chapters",

@@ -6,6 +6,7 @@ const variants = (process.env.VARIANT ?? "").split(",")
 const only = (variant, html) => (variants.includes(variant) ? html : "")
 const escaped = (value) => value.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
 const posts = []
+const list = () => `<ul>${posts.map((title) => `<li>${escaped(title)}</li>`).join("")}</ul>`
 
 const styles = {
   "hidden-save": "#save { display: none }",
@@ -43,7 +44,7 @@ const pages = {
     <div id="team">Team <a href="/people">People</a></div>
     <div id="more"><button aria-haspopup="true" onclick="menu.hidden = !menu.hidden">More</button>
       <div id="menu" hidden><a href="/archive">Archive</a></div></div>
-    <ul>${posts.map((title) => `<li>${escaped(title)}</li>`).join("")}</ul>${only("chapters", chapters.join(" "))}`,
+    ${list()}${only("chapters", chapters.join(" "))}`,
   "/new": () => `<h1>New post</h1><form method="post"><label>Title <input name="title"></label>
     <label>Text <textarea name="text"></textarea></label><label>Protect with <input type="password" name="secret"></label>
     <button id="save" onclick="return event.isTrusted" ${only("disabled-save", "disabled")}>Save</button></form>${only("toast", toast)}`,
@@ -55,6 +56,10 @@ const pages = {
   "/archive": () => `<h1>Archive</h1><div id="seal"></div><script>fetch("/ping")</script>`,
   "/chapter-p": () => `<h1>${only("new-ending", "A new ending") || "The end"}</h1>`,
 }
+
+if (variants.includes("empty-state"))
+  pages["/"] = () => `<h1>Board</h1><dialog id="editor">${pages["/new"]()}</dialog>
+    <button onclick="editor.showModal()">${posts.length > 0 ? "New post" : "Add your first post"}</button>${list()}`
 
 createServer(async (request, response) => {
   const path = request.url.split("?")[0]

@@ -117,6 +117,11 @@ export class Frontier {
     this.#tasks.delete(`${withoutQuery(key)} true`)
   }
 
+  /** Makes an empty form a task again when another route leads to it. */
+  forgetForm({ key }: Control): void {
+    this.#seen.delete(`${withoutQuery(key)} false`)
+  }
+
   /** Makes the task's family less attractive, so that no long menu takes all the steps. */
   tried({ family, control }: Task, wasFruitful: boolean): void {
     this.#fatigue.set(family, (this.#fatigue.get(family) ?? 0) + (wasFruitful ? 0.5 : 0.8))

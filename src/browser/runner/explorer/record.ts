@@ -32,6 +32,8 @@ class Recorder {
   readonly #pages = new Map<string, { readonly step: number; readonly depth: number }>()
   /** By the first fields of a form: the attempt that it accepted, with which its variants begin. */
   readonly #acceptedAttempts = new Map<string, number>()
+  /** By the key of a form: the repeats that were left when its route ended, as an "Add your first entry" button does. */
+  readonly #pendingRepeats = new Map<string, number>()
   #submittedForms = 0
   #createdKinds = 0
   #signIns = 0
@@ -156,7 +158,7 @@ class Recorder {
     const walker = this.#first
     const { route } = walker
     const isEditing = Boolean(first.fields.find(isText)?.value)
-    let repeats: number | undefined
+    let repeats = isEditing ? undefined : this.#pendingRepeats.get(first.control.key)
     const names = first.fields
       .slice(0, 3)
       .map(({ control }) => control.key)
@@ -191,8 +193,10 @@ class Recorder {
       else if (++attempt > 2) return void this.#refusedForms.push(step)
       this.#notePage()
       form = await walker.reachForm(first.control, route)
-      if (!form && repeats === undefined) this.#refusedForms.push(step)
+      if (!form && repeats === undefined) return void this.#refusedForms.push(step)
     }
+    this.#pendingRepeats.set(first.control.key, repeats ?? 0)
+    walker.frontier.forgetForm(first.control)
   }
 
   /** Requests the pages that no step was left for. A replay visits those whose responses differ, in the spare steps. */

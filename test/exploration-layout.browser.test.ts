@@ -55,6 +55,10 @@ describe.skipIf(noBrowser)("an exploration of menus and layout", () => {
     expect((await compare("no-store")).findings).toEqual([])
   })
 
+  it("waits for the end of a script's animation", async () => {
+    expect((await compare("slide")).differences).toEqual([])
+  })
+
   it("shows what looks broken first, marks it, and stops nothing", async () => {
     const { findings, differences } = await compare("overlap,cut-off,sideways,border")
     expect(findings).toEqual([])

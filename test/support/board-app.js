@@ -35,6 +35,8 @@ const welcome = `<dialog id="welcome">Welcome! <button onclick="welcome.close();
   <script>if (!localStorage.seen) welcome.showModal()</script>`
 const toast = `<p id="toast" style="position: fixed; inset: 0; margin: 0; background: white">Hello</p>
   <script>setTimeout(() => toast.remove(), 4_000)</script>`
+const slide = `<script>{ rule.style.marginTop = "60px"; const end = Date.now() + 800
+  const id = setInterval(() => { if (Date.now() > end) { rule.removeAttribute("style"); clearInterval(id) } }, 13) }</script>`
 const chapters = [..."abcdefghijklmnop"].map((letter) => `<a href="/chapter-${letter}">Chapter ${letter}</a>`)
 
 const pages = {
@@ -48,7 +50,7 @@ const pages = {
   "/new": () => `<h1>New post</h1><form method="post"><label>Title <input name="title"></label>
     <label>Text <textarea name="text"></textarea></label><label>Protect with <input type="password" name="secret"></label>
     <button id="save" onclick="return event.isTrusted" ${only("disabled-save", "disabled")}>Save</button></form>${only("toast", toast)}`,
-  "/rules": () => `<h1>Rules</h1><p id="rule">Be kind to each other</p>
+  "/rules": () => `<h1>Rules</h1><p id="rule">Be kind to each other</p>${only("slide", slide)}
     ${only("folded", "<details><summary>Help</summary>")}
     <button onclick="tips.classList.toggle('open')">Tips</button><p id="tips">Be brief.</p>${only("folded", "</details>")}`,
   "/people": () =>

@@ -45,7 +45,7 @@ export class Screens {
     const screens: Screen[] = []
     let onDesktop: readonly Handled[] = []
     let isDisturbed = false
-    await tab.call("holdLongTimers", true)
+    await tab.call("holdTimersAbove", clickTimerMs)
     for (const device of ["desktop", "phone"] as const) {
       await this.#prepare(tab, device)
       const controls = await this.#controls(visit)
@@ -55,7 +55,10 @@ export class Screens {
         ? visit.menus.filter((menu) => menu.device === device).map(({ id }) => id)
         : await this.#chooseMenus(visit, device, controls, onDesktop)
       for (const id of ids) {
-        if (isDisturbed) await this.#reload(visit)
+        if (isDisturbed) {
+          await this.#reload(visit)
+          await tab.call("holdTimersAbove", clickTimerMs)
+        }
         isDisturbed = device === "phone"
         const label = await this.#open(visit, { device, id })
         const opened = label === undefined ? [] : await this.#controls(visit)
@@ -65,7 +68,7 @@ export class Screens {
         await tab.movePointerAway()
       }
     }
-    await tab.call("holdLongTimers", false)
+    await tab.call("holdTimersAbove", null)
     for (const searches of Map.groupBy(visit.searches, ({ device, menu }) => `${device} ${menu}`).values())
       await this.#search(visit, searches)
     await tab.resize("desktop")

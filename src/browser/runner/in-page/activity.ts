@@ -8,9 +8,12 @@ export function isAsLastRead(): boolean {
   return pageState().changesAtReading === pageState().changes
 }
 
-/** Otherwise, the speed of the machine would decide which screens still show a temporary message. */
-export function holdLongTimers(holds: boolean): void {
-  pageState().holdsLongTimers = holds
+/**
+ * Holds back the timers above this delay, or none. Otherwise, the speed of the machine would decide which screens show
+ * their effect, such as the end of a temporary message.
+ */
+export function holdTimersAbove(delay: number | null): void {
+  pageState().holdsTimersAbove = delay
 }
 
 /** Runs before the page's own scripts. */
@@ -53,15 +56,20 @@ export function watchActivity(): PageState {
 /** The pending timers, without those that the page sets again and again. */
 export function watchTimers(): Map<number, number> {
   const [set, clear] = [window.setTimeout.bind(window), window.clearTimeout.bind(window)]
+  const repeat = window.setInterval.bind(window)
   const timers = new Map<number, number>()
   const held = new Map<number, number>()
   const firings = new Map<string, number>()
+  const cancel = (id: number): void => {
+    timers.delete(id)
+    clear(held.get(id) ?? id)
+  }
   Object.assign(window, {
     setTimeout(handler: TimerHandler, delay = 0, ...args: unknown[]): number {
       if (typeof handler !== "function") return set(handler, delay, ...args)
       const key = `${delay} ${String(handler).slice(0, 100)}`
       const fire = (): void => {
-        if (pageState().holdsLongTimers && delay > 1_500) return void held.set(id, set(fire, 200))
+        if (delay > (pageState().holdsTimersAbove ?? delay)) return void held.set(id, set(fire, 200))
         held.delete(id)
         timers.delete(id)
         firings.set(key, (firings.get(key) ?? 0) + 1)
@@ -71,10 +79,17 @@ export function watchTimers(): Map<number, number> {
       if ((firings.get(key) ?? 0) < 5) timers.set(id, Number(delay) || 0)
       return id
     },
-    clearTimeout(id: number): void {
-      timers.delete(id)
-      clear(held.get(id) ?? id)
+    setInterval(handler: TimerHandler, delay = 0, ...args: unknown[]): number {
+      const id: number = repeat(handler, delay, ...args)
+      // One this fast drives an animation, which need not change the page in every frame. It counts for a second.
+      if (delay <= 20) {
+        timers.set(id, 0)
+        set(() => timers.delete(id), 1_000)
+      }
+      return id
     },
+    clearTimeout: cancel,
+    clearInterval: cancel,
   })
   window.addEventListener("click", () => firings.clear(), true)
   return timers

@@ -79,7 +79,7 @@ export type PageState = {
   /** The first marker of each element that the present reading has looked at; empty for a large one. */
   readonly entries: Map<Element, string | undefined>
   changes: number
-  holdsLongTimers?: boolean
+  holdsTimersAbove?: number | null
   changesAtReading?: number
   contentChanges: number
   /** The frames in a row in which something has changed. */

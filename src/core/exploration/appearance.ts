@@ -94,7 +94,8 @@ export function picturesToCompare(runs: Runs): readonly PictureComparison[] {
       const screens = sides.flat()
       const [before = [], after = []] = sides.map((side) => side.flatMap(({ picture }) => picture ?? []))
       const isComparable =
-        before.length + after.length === screens.length && !before.some((one) => after.includes(one))
+        screens.every(({ picture, isPictureUnsteady }) => picture && !isPictureUnsteady) &&
+        !before.some((one) => after.includes(one))
       if (!isComparable || layoutChangesOf(compared).length > 0) return []
       const groups = Map.groupBy(
         screens.flatMap(({ boxes }) => boxes),

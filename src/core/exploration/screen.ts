@@ -54,6 +54,8 @@ export type Screen = {
   readonly design: number
   /** The name of a PNG file, which is the hash of its content. */
   readonly picture?: string | undefined
+  /** The page's content changed while the picture was taken, so the picture may show either state. */
+  readonly isPictureUnsteady?: boolean | undefined
 }
 
 /** A control to which a run looks for another way, such as a new menu. */

@@ -111,6 +111,12 @@ it("compares only the images in the picture of a page whose design is the same",
   expect([areasOf(1, []), areasOf(1, [logo]), areasOf(2, [logo])]).toEqual([[], [[logo.bounds]], [[]]])
 })
 
+it("does not compare a picture during which the page changed", () => {
+  const baselines = [runOf(showing({ picture: "a" }))]
+  const candidates = [runOf(showing({ picture: "b", design: 2, isPictureUnsteady: true }))]
+  expect(picturesToCompare({ steps: [open], baselines, candidates })).toEqual([])
+})
+
 it("counts a form as lost only if the previous release has it in every run", () => {
   const steps: Step[] = [
     open,

@@ -119,6 +119,7 @@ export class Screens {
   }
 
   async #capture(tab: Tab, device: Device, controls: readonly Handled[]): Promise<Screen> {
+    const changes = await tab.call("countContentChanges")
     const {
       height = 0,
       excessWidth = 0,
@@ -130,6 +131,7 @@ export class Screens {
       controls: controls.map(({ handle: _, ...control }) => control),
       hasMoreBoxes: boxes.length === maxBoxes,
       picture: await tab.picture(height),
+      isPictureUnsteady: changes !== (await tab.call("countContentChanges")),
     }
   }
 

@@ -8,6 +8,10 @@ export function isAsLastRead(): boolean {
   return pageState().changesAtReading === pageState().changes
 }
 
+export function countContentChanges(): number {
+  return pageState().contentChanges
+}
+
 /**
  * Holds back the timers above this delay, or none. Otherwise, the speed of the machine would decide which screens show
  * their effect, such as the end of a temporary message.

@@ -121,6 +121,13 @@ describe("a saved value that another field no longer holds", () => {
       expect(failures(stored(""), stored("2027-01-03"))).toEqual([])
     })
 
+    it("is lost if only the new release empties the field", () => {
+      const stored = (typed: string, hours: string) => run([box("Hours", typed)], [box("Hours", hours)])
+      expect(failures(stored("2", "2"), stored("", "8"))).toEqual([
+        '"" in the field "Hours" comes back as "8"',
+      ])
+    })
+
     it("is not lost if only another of them has changed", () => {
       const suggested = (cem: string) => run(entered, [box("Ana", "on"), box("Ben", "on"), box("Cem", cem)])
       expect(failures(suggested("off"), suggested("on"))).toEqual([])

@@ -23,7 +23,7 @@ function failuresOfSubmission(
   const values = before.entered.flatMap((old) => {
     const own = counterpartOf(old, before.entered, after.entered)
     // A field that was left empty has no value to lose, and may get a default.
-    return own && own.value !== "" ? [{ old, own }] : []
+    return own && old.value !== "" ? [{ old, own }] : []
   })
   const divides = !values.some(({ own }) => isStored(own))
   const failures = values.flatMap(({ old, own }): readonly Failure[] => {

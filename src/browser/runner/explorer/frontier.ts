@@ -113,13 +113,13 @@ export class Frontier {
 
   /** Keeps a form from being taken for the editor of an entry, only because it still holds what was entered. */
   dropEditor({ key }: Control): void {
-    this.#seen.add(`${withoutQuery(key)} true`)
-    this.#tasks.delete(`${withoutQuery(key)} true`)
+    this.#seen.add(formKey(key, true))
+    this.#tasks.delete(formKey(key, true))
   }
 
   /** Makes an empty form a task again when another route leads to it. */
   forgetForm({ key }: Control): void {
-    this.#seen.delete(`${withoutQuery(key)} false`)
+    this.#seen.delete(formKey(key, false))
   }
 
   /** Makes the task's family less attractive, so that no long menu takes all the steps. */
@@ -140,6 +140,8 @@ export class Frontier {
 
 const withoutQuery = (text: string): string => text.replace(/\?\S*/, "")
 
+const formKey = (key: string, isEditor: boolean): string => `${withoutQuery(key)} ${isEditor}`
+
 /** Equal for the links of one menu that differ only in the values of their query, such as the orders of a list. */
 const patternOf = ({ address, place }: Control): string =>
   `${address.replace(/=[^&]*/g, "")} ${place.replace(/\d+/g, "")}`
@@ -148,7 +150,7 @@ const patternOf = ({ address, place }: Control): string =>
 function keyOf(found: Located, view: View): string {
   const { kind, key, address } = found.control
   if (kind === "button") return withoutQuery(key)
-  if (kind === "form") return `${withoutQuery(key)} ${isEditing(found as Form)}`
+  if (kind === "form") return formKey(key, isEditing(found as Form))
   return address === view.page && found.url !== view.url && view.page.includes(":id") ? `${key} again` : key
 }
 

@@ -38,7 +38,11 @@ export type BackupOptions = Where &
 const day = 86_400_000
 
 /** Saves the setting only after the destination has accepted a write. What is not given stays as it was. */
-export async function setDestination(destination: string, options: BackupOptions): Promise<void> {
+export async function setDestination(
+  destination: string,
+  options: BackupOptions,
+  env: NodeJS.ProcessEnv = process.env,
+): Promise<void> {
   const { root, agent, hasSharedStore, joinedAs } = await serverIn(options.dir)
   if (await recordedPlatform(agent))
     throw new Stop(
@@ -54,13 +58,13 @@ export async function setDestination(destination: string, options: BackupOptions
         ? 0
         : (period("--verify-every", options.verifyEvery) ?? before?.verifyEvery ?? 7 * day),
   }
-  const db = options.db ?? process.env.IMMUNITY_DB ?? before?.db
+  const db = options.db ?? env.IMMUNITY_DB ?? before?.db
   if (hasSharedStore && db === undefined)
     throw new Stop(exit.usage, "the store is in PostgreSQL; set IMMUNITY_DB to its URL")
   const same = before?.key.RESTIC_REPOSITORY === destination ? before : undefined
   const key = checkedKey({
     RESTIC_PASSWORD: before?.key.RESTIC_PASSWORD ?? randomBytes(24).toString("hex"),
-    ...{ ...same?.key, ...process.env, RESTIC_REPOSITORY: destination },
+    ...{ ...same?.key, ...env, RESTIC_REPOSITORY: destination },
     ...(options.sshKey && { SSH_KEY_BASE64: readOption("--ssh-key", options.sshKey).toString("base64") }),
   })
   if (

@@ -14,6 +14,7 @@ import {
 import { dirname, join, relative } from "node:path"
 import { lockAgentFolder } from "../agent/agent-lock.ts"
 import { chooseBackup } from "../core/model/backups.ts"
+import { computeFlags, computeOf } from "../installation/compute-choice.ts"
 import { agentFolderMode, type Folders, foldersIn, makeFolder } from "../installation/folders.ts"
 import { engineSocket } from "../installation/local-providers.ts"
 import { pendingRestoreIn } from "../installation/locations.ts"
@@ -39,7 +40,8 @@ export type RecoverOptions = {
   readonly partial?: boolean
 }
 
-export async function recover(options: RecoverOptions): Promise<void> {
+/** Returns undefined if it only completed an interrupted restore. */
+export async function recover(options: RecoverOptions): Promise<Rebuilt | undefined> {
   const key = readKey(options.key)
   const folders = foldersIn(realpathSync(foldersIn(options.dir).root))
   const [work, pending] = [join(folders.root, "restore-work"), pendingRestoreIn(folders.root)]
@@ -78,8 +80,9 @@ export async function recover(options: RecoverOptions): Promise<void> {
   merge(pending, folders.root, setAside)
   execFileSync("sync", ["-f", folders.root])
   if (existsSync(aside)) line(`The files that it replaced are in ${aside}.`)
-  if (rebuilt) printResult(rebuilt, folders.root)
-  else line("Completed the interrupted restore. Next, start the server.")
+  if (rebuilt) printResult(rebuilt)
+  else line("Completed the interrupted restore.")
+  return rebuilt
 }
 
 /** A server that was only started, and never had an application, counts as empty. */
@@ -148,7 +151,7 @@ function merge(from: string, to: string, setAside: (path: string) => void): void
 /** Unlike a rename, it also reaches a disk that is mounted below the data folder. */
 const move = (from: string, to: string): void => void execFileSync("mv", [from, to])
 
-function printResult({ apps, manifest, gaps }: Rebuilt, root: string): void {
+function printResult({ apps, manifest, gaps }: Rebuilt): void {
   const missing = [...manifest.gaps, ...gaps]
   const restored = manifest.joinedAs
     ? `the server ${manifest.joinedAs}`
@@ -163,11 +166,21 @@ function printResult({ apps, manifest, gaps }: Rebuilt, root: string): void {
   }
   if (manifest.hasSharedStore)
     line("The store is now in SQLite, so start the server without --db and IMMUNITY_DB.")
-  line(
-    manifest.joinedAs
-      ? `Next, run immunity servers invite ${manifest.joinedAs} on the control plane, and its join command here with: ${["--dir", root, ...manifest.computeFlags].join(" ")}`
-      : `Next, start the server, for example with: ${["immunity serve --dir", root, ...manifest.computeFlags].join(" ")}`,
-  )
   for (const { app } of apps.filter(({ source, removed }) => source.preview && !removed))
-    line(`A backup holds no previews, so then run: immunity app remove ${app} --reason restored`)
+    line(`A backup holds no previews, so after the start, run: immunity app remove ${app} --reason restored`)
+}
+
+/** Whether it can be started without any options. */
+export const isOrdinaryServer = ({ manifest }: Rebuilt): boolean =>
+  !manifest.joinedAs &&
+  manifest.computeFlags.join() === computeFlags(computeOf({ compute: "process" })).join()
+
+export function printNextStep(rebuilt: Rebuilt | undefined, dir: string): void {
+  const { joinedAs, computeFlags: flags = [] } = rebuilt?.manifest ?? {}
+  const options = ["--dir", realpathSync(dir), ...flags].join(" ")
+  line(
+    joinedAs
+      ? `Next, run immunity servers invite ${joinedAs} on the control plane, and its join command here with: ${options}`
+      : `Next, start the server, for example with: immunity service install ${options}`,
+  )
 }

@@ -1,14 +1,10 @@
 import { readFileSync } from "node:fs"
-import { homedir } from "node:os"
 import { join } from "node:path"
 import type { Readable } from "node:stream"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
 import { apiRequest } from "./api-request.ts"
-
-/** The folder for this server's data, unless another is given. */
-export const dataDir = (): string =>
-  process.env.IMMUNITY_DIR ?? join(process.env.XDG_STATE_HOME ?? join(homedir(), ".local/state"), "immunity")
+import { dataDir } from "./data-folder.ts"
 
 /** The control plane's URL, as given or the default. Throws a `Stop` if it is invalid. */
 export function serverUrl(given: string | undefined): string {
@@ -92,7 +88,7 @@ export class Client {
       if (secret === undefined) {
         throw new Stop(
           exit.forbidden,
-          `no token: set IMMUNITY_TOKEN, or IMMUNITY_DIR to the server's data folder (looked in ${dataDir()})`,
+          `no token: run this as the user that runs Immunity, or set IMMUNITY_TOKEN, or IMMUNITY_DIR to the server's data folder (looked in ${dataDir()})`,
         )
       }
       if (!isToken(secret))

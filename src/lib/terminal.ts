@@ -5,6 +5,9 @@ import type { Tone } from "../core/status/description.ts"
 export const safe = (text: string): string =>
   text.replaceAll(/(?!\n)\p{Cc}|[\u202a-\u202e\u2066-\u2069]/gu, "?")
 
+/** Whether a person can see questions and respond to them. */
+export const hasTerminal = (): boolean => Boolean(process.stdin.isTTY && process.stdout.isTTY)
+
 const colours: Readonly<Record<Exclude<Tone, "none">, "green" | "red" | "cyan" | "yellow">> = {
   ok: "green",
   bad: "red",

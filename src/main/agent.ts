@@ -14,7 +14,7 @@ import { agentFolderMode, keyIn, makeFolder, ownArgv, toolPath } from "../instal
 import { engineSocket, localProviders } from "../installation/local-providers.ts"
 import { refusePendingRestore } from "../installation/locations.ts"
 import { recordPlatform } from "../installation/platform-record.ts"
-import { dataDir } from "../lib/api-client.ts"
+import { dataDir } from "../lib/data-folder.ts"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
 import { program } from "../lib/version.ts"

@@ -62,8 +62,10 @@ export function addBackupCommands(program: Command): void {
       const { key, db, backup: name, engine, partial } = options
       if (file !== undefined && (key ?? name ?? engine ?? partial) === undefined)
         return (await import("../../installation/backup.ts")).restore(file, options)
-      if (key !== undefined && (file ?? db) === undefined)
-        return (await import("../../backup/recover.ts")).recover({ ...options, key })
+      if (key !== undefined && (file ?? db) === undefined) {
+        const { recover, printNextStep } = await import("../../backup/recover.ts")
+        return printNextStep(await recover({ ...options, key }), options.dir)
+      }
       throw new Stop(
         exit.usage,
         "use either immunity restore --key FILE for a whole server, or immunity restore FILE [--db URL] for a store",

@@ -5,7 +5,7 @@ import { httpRequest } from "../../lib/http-client.ts"
 import { type Account, acmeFiles } from "../../router/acme/account.ts"
 import { type AccountOptions, certificateFolder, contentOf } from "./certificates.ts"
 
-const letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
+export const letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 
 /** Stores the ACME account, which the router picks up on its next poll. */
 export async function openAccount(options: AccountOptions): Promise<void> {
@@ -37,7 +37,7 @@ export async function openAccount(options: AccountOptions): Promise<void> {
 }
 
 /** The URL of the terms; empty if the authority publishes none. */
-async function termsOf(directory: string): Promise<string> {
+export async function termsOf(directory: string): Promise<string> {
   try {
     const response = await httpRequest(directory, { signal: AbortSignal.timeout(5_000) })
     const { meta } = JSON.parse(response.body.toString()) as {

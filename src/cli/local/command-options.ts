@@ -1,5 +1,5 @@
 import type { Command } from "commander"
-import { dataDir } from "../../lib/api-client.ts"
+import { dataDir } from "../../lib/data-folder.ts"
 
 /** A command that uses the data folder, and so works only on the server. */
 export const onDataFolder = (parent: Command, usage: string, description: string): Command =>

@@ -12,9 +12,9 @@ import { treatments } from "../../core/rollout/treatment.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { repositoryAt } from "../../lib/local-repository.ts"
 import { line } from "../../lib/terminal.ts"
-import { addInitCommand } from "../../tools/init/command.ts"
 import { deployedApps } from "../../tools/init/deployed-apps.ts"
 import { conflictsWith } from "./conflicts.ts"
+import { addInitCommand } from "./init/command.ts"
 
 /** Commands that need no server. */
 export function addConfigCommands(program: Command): void {

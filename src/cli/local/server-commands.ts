@@ -7,7 +7,7 @@ import {
 } from "../../installation/compute-choice.ts"
 import { portOf } from "../../installation/port.ts"
 import { publicUrlOf } from "../../installation/public-url.ts"
-import { dataDir } from "../../lib/api-client.ts"
+import { dataDir } from "../../lib/data-folder.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import type { AgentOptions } from "../../main/agent.ts"
 import type { ServeOptions } from "../../main/serve.ts"

@@ -41,7 +41,12 @@ function declareAs(usage: string, program: Command, name: CommandName, { run, pr
     else if (required && fallback === undefined) command.requiredOption(flag, help)
     else command.option(flag, help, fallback)
   }
-  if ("reason" in definition.body.properties) command.option("--yes", "do not ask for confirmation")
+  // Scripts pass it to every command, including those that ask nothing.
+  command.addOption(
+    command
+      .createOption("--yes", "do not ask for confirmation")
+      .hideHelp(!("reason" in definition.body.properties)),
+  )
   if (cli?.waits)
     command
       .option("--detach", "do not wait for the result")

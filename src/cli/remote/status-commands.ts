@@ -65,7 +65,10 @@ async function status(name: string | undefined, options: Common): Promise<void> 
   const apps = await client(options).get<AppSummary[]>("/v1/apps")
   print(options, apps, () => {
     for (const app of apps) line(`${app.app.padEnd(16)} ${headline(app)}  ${app.todo}`, app.tone)
-    if (apps.length === 0) line("No applications yet. Add one with: immunity app add URL")
+    if (apps.length === 0)
+      line(
+        "No applications yet. In a clone of yours, run immunity init, or add one with: immunity app add URL",
+      )
   })
 }
 

@@ -1,3 +1,4 @@
+import { apiUrlOf, hostedKindOf } from "../../lib/git-host-api.ts"
 import type { Address } from "./git-address.ts"
 
 /** Hosts report a repository that a token may not read as missing. */
@@ -13,19 +14,15 @@ export function accessAdvice(
   if (/Permission denied \(publickey/.test(said))
     return "The host accepts no SSH key of the user that runs immunity serve; add that user's public key to this repository as a deploy key. Tokens apply only to https URLs"
   if (!url.startsWith("https:") || !denied.test(said)) return undefined
+  const kind = hostedKindOf(url)
+  const apiUrl = kind
+    ? apiUrlOf(url, kind, "TOKEN")
+    : "its API URL with the token (see docs/deploy/git-hosts.md)"
   const save = (name: string): string =>
-    `${apiUrlOf(url)} in url.txt, and run on the server: immunity webhook set ${name} < url.txt`
+    `${apiUrl} in url.txt, and run on the server: immunity webhook set ${name} < url.txt`
   return tokenName === undefined
     ? `No token is stored for this repository. If the URL is correct, save ${save(nameFor(url))}`
     : `The token stored as ${tokenName} was refused: it has expired, or may not read this repository. With a new token, save ${save(tokenName)}`
-}
-
-function apiUrlOf(url: string): string {
-  const { host, pathname } = new URL(url)
-  const path = pathname.replace(/^\/|(\.git)?\/?$/g, "")
-  if (host === "github.com") return `https://TOKEN@api.github.com/repos/${path}`
-  if (host === "gitlab.com") return `https://TOKEN@${host}/api/v4/projects/${encodeURIComponent(path)}`
-  return "its API URL with the token (see docs/deploy/git-hosts.md)"
 }
 
 const nameFor = (url: string): string =>

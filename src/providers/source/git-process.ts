@@ -11,6 +11,8 @@ export type GitRun = {
   readonly dir?: string | undefined
   /** The allowed protocols come from the address; absent: none. */
   readonly address?: Address | undefined
+  /** Replaces inherited variables. */
+  readonly env?: NodeJS.ProcessEnv | undefined
   readonly timeoutMs: number
   /** Maximum bytes of output; git is stopped above it. */
   readonly limit: number
@@ -61,6 +63,7 @@ export function startGit(run: GitRun): GitChild {
   const where = dir === undefined ? [] : ["--git-dir", dir]
   const env = {
     ...environment(address?.protocols),
+    ...run.env,
     ...(apart && apartFrom(apart)),
     IMMUNITY_GIT_TOKEN: address?.token,
   }
@@ -74,7 +77,7 @@ export function startGit(run: GitRun): GitChild {
 }
 
 /** Scoped to one origin, so that a redirect or `lfs.url` cannot obtain the token. */
-function credentialHelper(address: Address | undefined): readonly string[] {
+export function credentialHelper(address: Address | undefined): readonly string[] {
   if (!address?.token) return []
   const helper = `!f() { printf 'username=x-access-token\\npassword=%s\\n' "$IMMUNITY_GIT_TOKEN"; }; f`
   return ["-c", `credential.${new URL(address.url).origin}.helper=${helper}`]

@@ -9,7 +9,7 @@ import { type ExplorationReport, explorationRules } from "../../core/model/explo
 import { memoryNeeded } from "../../core/model/job-memory.ts"
 import type { ExplorePolicy, Policy } from "../../core/model/policy.ts"
 import { engineSocket } from "../../installation/local-providers.ts"
-import { dataDir } from "../../lib/api-client.ts"
+import { dataDir } from "../../lib/data-folder.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { lackOfMemory } from "../../lib/free-memory.ts"

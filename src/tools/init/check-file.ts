@@ -45,8 +45,9 @@ export async function checkFile(
     exploration,
     existing: { values, linesOf },
   })
-  const port = Number(policy.regions.at(-1)?.listen.split(":").at(-1))
-  return { ...choice, app: policy.app, own: projectIn("."), project, port, choices: [] }
+  const { listen = "", hosts = [] } = policy.regions.at(-1) ?? {}
+  const [port, host] = [Number(listen.split(":").at(-1)), hosts.find((name) => !name.startsWith("*"))]
+  return { ...choice, app: policy.app, own: projectIn("."), project, port, host, choices: [] }
 }
 
 /** `configured`: the names in production.env. */

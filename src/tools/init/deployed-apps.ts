@@ -1,5 +1,8 @@
+import { accessSync, constants } from "node:fs"
+import { join } from "node:path"
 import type { AppSummary, AppView } from "../../api/contract/views.ts"
 import { Client, serverUrl } from "../../lib/api-client.ts"
+import { acceptsConnections } from "../../services/probe.ts"
 
 /** The longest wait for a control plane, in milliseconds. */
 const timeout = 2_000
@@ -11,6 +14,17 @@ export async function deployedApps(): Promise<readonly AppView[]> {
     return await Promise.all(apps.map(({ app }) => read<AppView>(`/v1/apps/${app}`)))
   } catch {
     return []
+  }
+}
+
+/** Whether this user has the data folder of a server, and a control plane responds on this machine. */
+export async function hasControlPlane(dir: string): Promise<boolean> {
+  try {
+    accessSync(join(dir, "token"), constants.R_OK)
+    const { hostname, port } = new URL(serverUrl(undefined))
+    return ["127.0.0.1", "localhost"].includes(hostname) && (await acceptsConnections(Number(port)))
+  } catch {
+    return false
   }
 }
 

@@ -3,6 +3,7 @@ import { findBrowser } from "../../browser/find-browser.ts"
 import { readPolicy } from "../../config/read-policy.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { engineSocket } from "../../installation/local-providers.ts"
+import { hasTerminal } from "../../lib/terminal.ts"
 import { buildRootOf } from "./build-root.ts"
 import { installedCompose } from "./compose/read.ts"
 import { copiedData } from "./copied-data.ts"
@@ -11,7 +12,7 @@ import { withoutGuess } from "./detect.ts"
 import { pathNotes, siblingApplication } from "./forwarded-paths.ts"
 import { freePair } from "./free-addresses.ts"
 import { packageProblem } from "./package-json.ts"
-import { pipelineFile } from "./pipeline-file.ts"
+import { pipelineFile, type Settings } from "./pipeline-file.ts"
 import type { Plan } from "./plan.ts"
 import { git, type Project, projectIn } from "./project.ts"
 import { type Flag, Questions, refusal } from "./questions.ts"
@@ -21,6 +22,8 @@ import type { TrialOptions } from "./trial/trial.ts"
 
 export type InitOptions = Readonly<Partial<Record<Flag, string>>> & {
   readonly app?: string
+  readonly host?: Settings["host"]
+  readonly notify?: Settings["notify"]
   readonly start?: string
   readonly test?: string
   readonly build?: string
@@ -35,8 +38,9 @@ export type Description = Choice & {
   readonly own: Project
   readonly project: Project
   readonly file: string
-  /** The port of production. */
+  /** The port and the domain of production. */
   readonly port: number
+  readonly host: string | undefined
   /** The questions that a guess has answered. */
   readonly choices: readonly string[]
 }
@@ -54,6 +58,8 @@ export async function describeProject(
   const app = options.app ?? nameOf(own)
   const settings = {
     app,
+    host: options.host,
+    notify: options.notify,
     test: options.test,
     config: "env",
     engineFor,
@@ -77,7 +83,7 @@ export async function describeProject(
     return "problems" in read ? (read.problems[0]?.message ?? "") : read.policy
   }
   const engine = await engineSocket()
-  const questions = new Questions(options, Boolean(process.stdin.isTTY && process.stdout.isTTY))
+  const questions = new Questions(options, hasTerminal())
   const planWith = (start: string | undefined): Promise<Plan | undefined> =>
     planOf(project, {
       ask: questions.ask,
@@ -108,6 +114,7 @@ export async function describeProject(
     file,
     choices,
     port: settings.ports[1],
+    host: options.host,
   }
 }
 

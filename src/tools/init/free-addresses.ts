@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto"
-import { createServer } from "node:net"
+import { canListen } from "../../lib/can-listen.ts"
 import { deployedApps } from "./deployed-apps.ts"
 
 const first = 8_101
@@ -23,10 +23,3 @@ export async function freePair(app: string): Promise<readonly [number, number]> 
   }
   return [first, first + 1]
 }
-
-const canListen = (port: number): Promise<boolean> =>
-  new Promise((resolve) => {
-    const server = createServer()
-    server.once("error", () => resolve(false))
-    server.listen({ port, host: "127.0.0.1" }, () => server.close(() => resolve(true)))
-  })

@@ -1,34 +1,39 @@
 import { basename } from "node:path"
+import { shellPath } from "../../core/model/shell.ts"
 import { databaseFolder } from "./folders.ts"
 import { type Plan, variablesToSet } from "./plan.ts"
 import { git, type Project } from "./project.ts"
 import { declaredUses, externalUses, withoutDeclaredVariables } from "./variables/declarations.ts"
 
-/** Committing the file starts the first release, so any configuration has to be in place before that. */
-export function nextSteps(project: Project, app: string, plan: Plan): string {
-  const {
-    release,
-    processes = [],
-    buildConfig = [],
-    variables,
-    data = [],
-    worker,
-  } = withoutDeclaredVariables(plan)
-  const [services, declares] = [
-    externalUses(plan),
-    declaredUses(plan).length + (plan.imageServices?.length ?? 0) > 0,
-  ]
+type Remote = { readonly url: string; readonly branch: string; readonly folder: string | undefined }
+
+const declaresServices = (plan: Plan): boolean =>
+  declaredUses(plan).length + (plan.imageServices?.length ?? 0) > 0
+
+/** Whether the sandbox may use production's database, unless it gets variables of its own. */
+export function needsSecondDatabase(plan: Plan): boolean {
+  const { release, processes = [], data = [], worker } = plan
+  const services = externalUses(plan)
   const hasSandbox = !worker && plan.singleton?.scope !== "server" && !services.some(({ isFixed }) => isFixed)
-  const mayUseServer =
-    (release !== undefined && !data.some((folder) => folder.endsWith(databaseFolder))) || processes.length > 0
-  const sharesData = hasSandbox && (services.length > 0 || (mayUseServer && !declares))
+  const hasSqlite = plan.hasSqlite || data.some((folder) => folder.endsWith(databaseFolder))
+  const mayUseServer = (release !== undefined && !hasSqlite) || processes.length > 0
+  return hasSandbox && (services.length > 0 || (mayUseServer && !declaresServices(plan)))
+}
+
+/**
+ * Committing the file starts the first release, so any configuration has to be in place before that. `remote` is given
+ * on a running server, which deploys that repository instead of the clone.
+ */
+export function nextSteps(project: Project, app: string, plan: Plan, remote?: Remote): string {
+  const { buildConfig = [], variables } = withoutDeclaredVariables(plan)
+  const [services, sharesData] = [externalUses(plan), needsSecondDatabase(plan)]
   const hasVariables = variablesToSet({ ...plan, services, variables }).length > 0
   // An address in one of these files would replace the service in every region.
   const existing =
-    declares || plan.leftOut
+    declaresServices(plan) || plan.leftOut
       ? undefined
       : [".env.production", ".env", ".env.local"].find((name) => project.read(name) !== undefined)
-  if (!hasVariables && existing === undefined && buildConfig.length === 0 && !sharesData)
+  if (!remote && !hasVariables && existing === undefined && buildConfig.length === 0 && !sharesData)
     return `Next: immunity validate, commit it, immunity serve, ${adding(app)}`
   const importing = (source: string): string =>
     `immunity config import ${app} ${source} --reason "initial setup"`
@@ -45,13 +50,15 @@ export function nextSteps(project: Project, app: string, plan: Plan): string {
   return [
     "Next:",
     "immunity validate",
-    "immunity serve",
-    adding(app),
+    ...(remote ? [addingRemote(app, remote)] : ["immunity serve", adding(app)]),
     `${importing((hasVariables ? undefined : existing) ?? "production.env")}${keys}`,
     ...(sharesData ? [`${importing("sandbox.env --region sandbox")}   # ${own}`] : []),
-    "Commit immunity.yaml last: that starts the first release.",
+    `Commit ${remote ? "and push " : ""}immunity.yaml last: that starts the first release.`,
   ].join("\n  ")
 }
+
+const addingRemote = (app: string, { url, branch, folder }: Remote): string =>
+  `immunity app add ${shellPath(url)} --name ${app} --branch ${shellPath(branch)}${folder ? ` --path ${shellPath(folder)}` : ""}`
 
 /** The command that adds this repository, with the branch that is checked out. */
 function adding(app: string): string {

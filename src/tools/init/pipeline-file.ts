@@ -10,6 +10,10 @@ import { declarationsOf, withoutDeclaredVariables } from "./variables/declaratio
 /** The keys that do not depend on how the project runs. */
 export type Settings = {
   readonly app: string
+  /** The domain of production. */
+  readonly host?: string | undefined
+  /** The names of stored webhooks, by their channels. */
+  readonly notify?: Readonly<Record<string, string>> | undefined
   readonly test: string | undefined
   readonly browser?: boolean | undefined
   readonly config?: "env" | undefined
@@ -74,6 +78,11 @@ export function pipelineFile(given: Described): string {
     !worker &&
       !described.singleton &&
       "responses: { rehearse: true }   # safe GET requests compare each release with the previous one before users do",
+    ...section(
+      "notify",
+      Object.entries(described.notify ?? {}).map(([channel, to]) => `- { ${channel}: ${to} }`),
+      "their URLs are stored on the server",
+    ),
     ...section("regions", regionLines(described)),
     ...(described.leftOut?.length ? [`# Left out of ${commented(described.by ?? "")}`] : []),
     ...(described.leftOut ?? []).map((part) => `# - ${commented(part)}`),
@@ -191,6 +200,7 @@ function regionLines({
   paths = [],
   app,
   sibling,
+  host,
 }: Described): Lines {
   if (worker) return [`- { name: production${worker.isSingleton ? ", strategy: recreate" : ""} }`]
   const sharesDatabase = services.some(({ isFixed }) => isFixed)
@@ -207,7 +217,7 @@ function regionLines({
     singleton && `# One instance at a time, because ${commented(singleton.because)}.`,
     sharesDatabase && "# No sandbox, because it would use production's database.",
     singleton?.scope !== "server" && !sharesDatabase && `- { name: sandbox, listen: ${sandbox}${keys} }`,
-    `- { name: production, listen: ${production}, size: ${singleton ? 1 : 2}${keys} }   # add gate: button to require an approval`,
+    `- { name: production, ${host ? `host: ${quoted(host)}, ` : ""}listen: ${production}, size: ${singleton ? 1 : 2}${keys} }   # add gate: button to require an approval`,
   ]
 }
 

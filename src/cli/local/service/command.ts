@@ -1,4 +1,5 @@
 import type { Command } from "commander"
+import { hasTerminal } from "../../../lib/terminal.ts"
 import { gather } from "../command-options.ts"
 import { withLimitOptions } from "../compute-options.ts"
 import type { InstallOptions } from "./service.ts"
@@ -8,7 +9,7 @@ export function addServiceCommand(program: Command): void {
   const service = program.command("service").description("Run this server under systemd")
   const install = service
     .command("install")
-    .description("Install and start systemd units for the control plane, agent and router")
+    .description("Install and start the systemd units; without options, also ask for what a server needs")
     .option("--user", "use user units instead of system units")
     .option("--dir <folder>", "the data folder (/var/lib/immunity, or the user's default)")
     .option("--port <port>", "the port of the API and dashboard (7300)")
@@ -26,8 +27,12 @@ export function addServiceCommand(program: Command): void {
     .option("--registry-login <file>", "a file with user:password, readable only by its owner")
   withLimitOptions(install)
     .option("--print", "print the units and write nothing")
-    .option("--yes", "do not ask before allowing namespaces for user units")
-    .action(async (options: InstallOptions) => (await import("./service.ts")).installService(options))
+    .option("--yes", "ask nothing; for user units, allow namespaces if necessary")
+    .action(async (options: InstallOptions) =>
+      Object.keys(options).length === 0 && hasTerminal() && process.getuid?.() === 0
+        ? (await import("./guided-install.ts")).installWithQuestions()
+        : (await import("./service.ts")).installService(options),
+    )
   service
     .command("allow-namespaces")
     .description("Let this user isolate trials and explorations where AppArmor restricts user namespaces")

@@ -16,7 +16,13 @@ import {
 import { agentFolderMode, foldersIn, makeFolder } from "../../../installation/folders.ts"
 import { portOf } from "../../../installation/port.ts"
 import { publicUrlOf } from "../../../installation/public-url.ts"
-import { dataDir } from "../../../lib/api-client.ts"
+import {
+  dataDir,
+  settingsMark,
+  settingsOfUnit,
+  systemDataDir,
+  systemUnits,
+} from "../../../lib/data-folder.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 import { findNamespaces } from "../../../preflight/throwaway/namespaces.ts"
@@ -38,14 +44,16 @@ type Where = { readonly user?: boolean }
 
 export type InstallOptions = ServiceOptions & Where & { readonly print?: boolean; readonly yes?: boolean }
 
-const mark = "# Written by `immunity service install`, which keeps these settings: "
-
 /** Writes the units that differ, and starts what does not run yet. Prints them instead with `print`. */
 export async function installService(options: InstallOptions): Promise<void> {
   const { user = false, print = false, yes = false, ...given } = options
-  const kept: ServiceOptions = { ...settingsIn(folderOf(user)), ...given }
+  const kept: ServiceOptions = {
+    ...settingsIn(folderOf(user)),
+    ...given,
+    ...(given.dir && { dir: resolve(given.dir) }),
+  }
   const settings = settingsOf(kept, user)
-  const head = `${mark}${JSON.stringify(kept)}\n`
+  const head = `${settingsMark}${JSON.stringify(kept)}\n`
   const units = new Map([...unitsFor(settings)].map(([name, text]) => [name, `${head}\n${text}`]))
   const problem = locationProblem(settings)
   if (print) {
@@ -71,6 +79,17 @@ export async function installService(options: InstallOptions): Promise<void> {
       `${name} keeps its old settings until you run: ${systemctl(user).join(" ")} restart ${name}\n`,
     )
 }
+
+/** The settings that the system units have, or would get without any options. */
+export const systemInstallation = (): {
+  readonly settings: ServiceSettings
+  readonly isInstalled: boolean
+  readonly hasSystemd: boolean
+} => ({
+  settings: settingsOf(settingsIn(systemUnits), false),
+  isInstalled: unitNames.some((name) => existsSync(join(systemUnits, name))),
+  hasSystemd: runs(false),
+})
 
 /** The units work without isolation, so a refusal is only a warning. */
 async function prepareIsolation(user: boolean, yes: boolean): Promise<void> {
@@ -116,7 +135,7 @@ export async function removeService({
 }
 
 function settingsOf(options: ServiceOptions, user: boolean): ServiceSettings {
-  const dir = resolve(options.dir ?? (user ? dataDir() : "/var/lib/immunity"))
+  const dir = resolve(options.dir ?? (user ? dataDir() : systemDataDir))
   const flags = { compute: "process", ...options }
   return {
     program: programPath(),
@@ -144,19 +163,11 @@ function addressOf(written: string): string {
 }
 
 const folderOf = (user: boolean): string =>
-  user
-    ? join(process.env.XDG_CONFIG_HOME ?? join(homedir(), ".config"), "systemd/user")
-    : "/etc/systemd/system"
+  user ? join(process.env.XDG_CONFIG_HOME ?? join(homedir(), ".config"), "systemd/user") : systemUnits
 
 /** The settings of the last install, if any. */
-function settingsIn(folder: string): ServiceOptions {
-  for (const name of unitNames) {
-    const file = join(folder, name)
-    const line = existsSync(file) ? readFileSync(file, "utf8").split("\n", 1)[0] : undefined
-    if (line?.startsWith(mark)) return JSON.parse(line.slice(mark.length)) as ServiceOptions
-  }
-  return {}
-}
+const settingsIn = (folder: string): ServiceOptions =>
+  unitNames.map((name) => settingsOfUnit(join(folder, name))).find(Boolean) ?? {}
 
 function write(folder: string, units: ReadonlyMap<string, string>): readonly string[] {
   const changed: string[] = []

@@ -25,7 +25,12 @@ export type Line = {
 }
 
 /** The lines of production.env. Those that only the user can fill in are comments. */
-export function configurationLines(plan: Plan, catalog: Catalog, port: number): readonly Line[] {
+export function configurationLines(
+  plan: Plan,
+  catalog: Catalog,
+  port: number,
+  host?: string,
+): readonly Line[] {
   const { variables = [] } = withoutDeclaredVariables(plan)
   return [
     ...externalUses(plan).flatMap((use) =>
@@ -35,7 +40,7 @@ export function configurationLines(plan: Plan, catalog: Catalog, port: number): 
         isOpen: true,
       })),
     ),
-    ...variables.map((name) => settingLine(variableNamed(catalog, name), plan, port)),
+    ...variables.map((name) => settingLine(variableNamed(catalog, name), plan, port, host)),
   ]
 }
 
@@ -106,9 +111,9 @@ function connectionLine(
   return `${name}=${part === "port" ? port : ""}   # ${title}: ${part}`
 }
 
-function settingLine(variable: Variable, plan: Plan, port: number): Line {
+function settingLine(variable: Variable, plan: Plan, port: number, host: string | undefined): Line {
   const { name, documentedIn } = variable
-  const [kind, value] = [kindOf(variable), productionValue(variable, plan, port)]
+  const [kind, value] = [kindOf(variable), productionValue(variable, plan, port, host)]
   if (value === undefined)
     return {
       name,
@@ -118,25 +123,28 @@ function settingLine(variable: Variable, plan: Plan, port: number): Line {
   const comment =
     kind === "secret"
       ? "generated"
-      : kind === "hosts"
-        ? "add your host name; health checks need these two"
-        : value.includes(`localhost:${port}`)
-          ? "replace it when the application has a host name"
-          : `as in ${documentedIn ?? "the code"}`
+      : host && value.includes(host)
+        ? "from the domain"
+        : kind === "hosts"
+          ? "add your host name; health checks need these two"
+          : value.includes(`localhost:${port}`)
+            ? "replace it when the application has a host name"
+            : `as in ${documentedIn ?? "the code"}`
   const quoted = /[\s#"]/.test(value) ? shellQuoted(value) : value
   return { name, text: `${name}=${quoted}   # ${comment}`, isSecret: kind === "secret" }
 }
 
-/** A value with which production works at its port; undefined if only the user has one. */
+/** A value with which production works at its domain or else its port; undefined if only the user has one. */
 export function productionValue(
   variable: Variable,
   { examples = {} }: Plan,
   port: number,
+  host?: string,
 ): string | undefined {
   const { name, example = "" } = variable
   const kind = kindOf(variable)
   if (kind === "secret") return randomSecret(variable)
-  if (kind === "hosts") return localHosts(variable)
+  if (kind === "hosts") return localHosts(variable, host)
   if (kind === "credential") return undefined
   const isOwn =
     name in examples
@@ -144,7 +152,12 @@ export function productionValue(
       : kind === "address" && ownAddress.test(name)
   if (!isOwn) return kind === "example" && !(name in examples) ? example : undefined
   const local = /(?:[\w.-]*localhost|127\.0\.0\.1|0\.0\.0\.0)(:\d+)?/
-  const own = `localhost:${port}`
-  if (local.test(example) && !example.includes("${")) return example.replace(local, own)
-  return example.startsWith("[") ? `["http://${own}"]` : `http://${own}`
+  const [scheme, own] = host ? ["https", host] : ["http", `localhost:${port}`]
+  if (local.test(example) && !example.includes("${")) {
+    const value = example.replace(local, own)
+    return host
+      ? value.replace(`http://${host}`, `https://${host}`).replace(`ws://${host}`, `wss://${host}`)
+      : value
+  }
+  return example.startsWith("[") ? `["${scheme}://${own}"]` : `${scheme}://${own}`
 }

@@ -134,9 +134,9 @@ export const furtherVariables = (catalog: Catalog, known: readonly string[]): re
     )
     .map(({ name }) => name)
 
-/** The host names of health checks, with the separator that the application expects. */
-export function localHosts({ example = "", reads }: Variable): string {
-  const hosts = ["localhost", "127.0.0.1"]
+/** The host names of health checks and of production, with the separator that the application expects. */
+export function localHosts({ example = "", reads }: Variable, host?: string): string {
+  const hosts = [...(host ? [host] : []), "localhost", "127.0.0.1"]
   if (example.startsWith("[")) return JSON.stringify(hosts)
   return hosts.join(
     /\w \w/.test(example) || reads.some(({ around }) => /HOSTS.*\.split\((" "|' ')?\)/.test(around))

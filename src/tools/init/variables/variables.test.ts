@@ -146,3 +146,20 @@ signs_everyone_in = os.getenv("DEVELOPMENT_MODE", "True") == "True"`
     DEVELOPMENT_MODE: "False",
   })
 })
+
+it("gives the application's own addresses and its allowed hosts the domain", () => {
+  const examples = { APP_URL: "http://localhost:3000/app", CORS_ORIGINS: "[]", ALLOWED_HOSTS: "a b" }
+  const files = express({}, "", {
+    ".env.example": Object.entries(examples)
+      .map((entry) => entry.join("="))
+      .join("\n"),
+  })
+  const known = planFor(files)
+  const plan = known && { ...known, examples, variables: Object.keys(examples) }
+  const lines = plan && configurationLines(plan, catalogOf(projectOf(files), plan), 8102, "shop.example.com")
+  expect(lines?.map(({ text }) => text.replace("   # from the domain", ""))).toEqual([
+    "APP_URL=https://shop.example.com/app",
+    `CORS_ORIGINS='["https://shop.example.com"]'`,
+    "ALLOWED_HOSTS='shop.example.com localhost 127.0.0.1'",
+  ])
+})

@@ -1,0 +1,37 @@
+import { type Command, Option } from "commander"
+import type { Options } from "./init.ts"
+
+const ofNewFile = "from service dockerfile database data app host start test build trial services".split(" ")
+
+export function addInitCommand(program: Command): void {
+  program
+    .command("init")
+    .description("Create immunity.yaml for the project in this folder, try it, and offer to deploy it")
+    .addOption(
+      new Option(
+        "--check",
+        "try the existing immunity.yaml, and name the next thing that it lacks",
+      ).conflicts(ofNewFile),
+    )
+    .option(
+      "--from <file>",
+      "the Compose file or Dockerfile to deploy (a.yml,b.yml merges two), or source for neither",
+    )
+    .option("--service <name>", "the service of the Compose file that receives the web traffic")
+    .option("--dockerfile <file>", "the Dockerfile of that service's published image")
+    .option("--database <engine>", "without a Compose file: postgresql, mysql, mongodb or sqlite")
+    .option("--data <folders>", "the undeclared folders that hold users' files, separated by commas, or none")
+    .option("--app <name>", "the application's name (default: the folder's name)")
+    .option("--host <name>", "the domain of production, such as shop.example.com")
+    .option("--start <command>", "the start command, which must listen on $PORT")
+    .option("--test <command>", "the test command, which receives $IMMUNITY_URL")
+    .option("--build <command>", "the build command")
+    .option("--no-trial", "only read the project's files; do not build or run its code")
+    .option("--no-services", "declare no database servers, because you provide them, as on Kubernetes or AWS")
+    .option("--no-explore", "do not try to explore the application in a browser, and leave that off")
+    .option(
+      "--trial-network",
+      "let the trial run connect to the network, including any database that the project names",
+    )
+    .action(async (options: Options) => (await import("./init.ts")).init(options))
+}

@@ -1,0 +1,151 @@
+// On a server, `init` offers to take the steps that it would otherwise print.
+import { existsSync, readFileSync } from "node:fs"
+import type { ConfigurationView } from "../../../api/contract/configuration.ts"
+import type { AppSummary, AppView } from "../../../api/contract/views.ts"
+import { backUpNow } from "../../../backup/commands.ts"
+import { readSettings } from "../../../backup/settings.ts"
+import { readPolicy } from "../../../config/read-policy.ts"
+import { decodeText } from "../../../core/model/decode-text.ts"
+import type { Policy } from "../../../core/model/policy.ts"
+import { locationsIn } from "../../../installation/locations.ts"
+import { errorText } from "../../../lib/error-text.ts"
+import { exit, Stop } from "../../../lib/exit.ts"
+import { line, safe } from "../../../lib/terminal.ts"
+import { productionFile, productionValues } from "../../../tools/init/production-env.ts"
+import { git } from "../../../tools/init/project.ts"
+import { printApp } from "../../print.ts"
+import { askSecret, askYesOrNo } from "../../prompts.ts"
+import { importChanges } from "../../remote/config-import.ts"
+import { send } from "../../remote/declared.ts"
+import { followCommit, timeoutOf } from "../../remote/follow.ts"
+import { client } from "../../remote/target.ts"
+import { commitAndPush, type Origin, readableAddress } from "./origin.ts"
+
+export type Deployment = {
+  /** The server's data folder. */
+  readonly dir: string
+  readonly origin: Origin
+  /** The files of init, which it commits. */
+  readonly files: readonly string[]
+  /** The variables that the application needs. */
+  readonly variables: readonly string[]
+  /** With the same values in each region, the sandbox would use production's database. */
+  readonly needsSecondDatabase: boolean
+  /** The commands that do the same. */
+  readonly manualSteps: string
+}
+
+const reason = "initial setup"
+const again = "To continue here, run: immunity init --check"
+
+/**
+ * Does nothing for an application that is in production. It can be repeated after a failure, and never replaces a
+ * source or a value that the server has.
+ */
+export async function offerDeployment(deployment: Deployment): Promise<void> {
+  const read = readPolicy(decodeText(readFileSync("immunity.yaml")), { file: "immunity.yaml" })
+  if ("problems" in read) return
+  const [{ policy }, { files, origin }] = [read, deployment]
+  const apps = (await client({}).get<readonly AppSummary[]>("/v1/apps")).map(({ app }) => app)
+  const known = apps.includes(policy.app)
+    ? await client({}).get<AppView>(`/v1/apps/${policy.app}`)
+    : undefined
+  if (known?.regions.at(-1)?.serving)
+    return line(`This server already deploys ${known.app} from ${known.source}, so nothing was added.`)
+  const printSteps = (): void => void process.stdout.write(`${safe(deployment.manualSteps)}\n`)
+  if (deployment.needsSecondDatabase) return printSteps()
+  const replaced = (policy.run.services ?? [])
+    .flatMap(({ variables }) => Object.keys(variables))
+    .filter((key) => key in productionValues())
+  if (replaced.length > 0 && policy.regions.length > 1) {
+    line(
+      `! With ${replaced.join(", ")} in ${productionFile}, every region would use the same database. Move that to another file, and import it with --region production.`,
+    )
+    return printSteps()
+  }
+  const others = [policy.build.root ?? ".", ...[...files, productionFile].map((file) => `:!${file}`)]
+  if (git("status", "--porcelain", "--", ...others) !== "")
+    return line(
+      `The trial used changes that are not committed; git status lists them. Commit them first. ${again}`,
+    )
+  const forwardedTo = policy.regions.flatMap(({ paths = [] }) => paths.map(({ app }) => app))
+  const shared = apps.filter((app) => forwardedTo.includes(app))
+  line()
+  line(`To deploy ${policy.app} on this server, init can now:`)
+  for (const step of [
+    `deploy every commit of ${origin.branch} in ${origin.url}, starting without any existing data`,
+    ...(existsSync(productionFile) ? [`store the values of ${productionFile} as secrets`] : []),
+    ...shared.map((other) => `let ${policy.app} publish ${other} under its own addresses`),
+    `commit ${files.join(" and ")}, and push ${origin.branch} with all its commits`,
+  ])
+    line(`  - ${step}`)
+  if (!(await askYesOrNo(`Deploy ${policy.app} now?`, false))) return printSteps()
+  const commit = await start(policy.app, deployment, known, shared).catch((error: unknown) => {
+    throw new Stop(error instanceof Stop ? error.code : exit.broken, `${errorText(error)}\n${again}`)
+  })
+  await follow(policy, commit, deployment)
+}
+
+/** The push starts the first release, so it comes last. Returns its commit. */
+async function start(
+  app: string,
+  { dir, origin, files, variables }: Deployment,
+  known: AppView | undefined,
+  shared: readonly string[],
+): Promise<string> {
+  const address = await readableAddress(origin, dir, app)
+  if (
+    known &&
+    (known.source !== address.url || known.branch !== origin.branch || known.folder !== origin.folder)
+  )
+    throw new Stop(
+      exit.refused,
+      `this server already has an application ${app}, from ${known.branch} in ${known.source}; change app in immunity.yaml, or its source with: immunity app source`,
+    )
+  const stored = known
+    ? (await client({}).get<ConfigurationView>(`/v1/apps/${app}/configuration`)).values
+    : []
+  const changes = await newValues(variables, new Set(stored.map(({ key }) => key)))
+  if (!known) await send({}, "add-app", { ...origin, url: address.url, app })
+  if (changes.length > 0) await send({}, "configure", { app, changes, reason })
+  for (const other of shared) await send({}, "share", { app: other, with: app, reason })
+  return commitAndPush(files, origin, address)
+}
+
+async function newValues(
+  variables: readonly string[],
+  stored: ReadonlySet<string>,
+): Promise<readonly object[]> {
+  const written = Object.keys(productionValues())
+  const { changes = [], warnings = [] } = written.length > 0 ? importChanges(productionFile, []) : {}
+  for (const warning of warnings) line(`! ${warning}`)
+  const kept = written.filter((key) => stored.has(key))
+  if (kept.length > 0)
+    line(`! The server keeps its values of ${kept.join(", ")}; to replace them, use: immunity config import`)
+  const values = changes.filter(({ key }) => !stored.has(key))
+  for (const key of variables.filter((name) => !written.includes(name) && !stored.has(name))) {
+    const value = await askSecret(`The value of ${key} (empty: leave it unset)`)
+    if (value) values.push({ key, value, secret: true })
+  }
+  return values
+}
+
+async function follow({ app, regions }: Policy, commit: string, { dir, origin }: Deployment): Promise<void> {
+  line(`Waiting for the first release of ${app}. It continues if you press Ctrl-C.`)
+  await followCommit({}, app, commit.slice(0, 7), timeoutOf())
+  const isLive = process.exitCode === exit.ok
+  const backups = await readSettings(locationsIn(dir).agent)
+  // The next scheduled one may be a day away.
+  if (isLive && backups && !backups.isOff) {
+    line("Taking the first backup.")
+    await backUpNow({ dir }).catch((error: unknown) => line(errorText(error), "bad"))
+  }
+  line()
+  printApp(await client({}).get<AppView>(`/v1/apps/${app}`))
+  const { hosts, listen } = regions.at(-1) ?? {}
+  const address = hosts?.[0] ?? listen
+  if (isLive)
+    line(
+      `Next, ${address ? `open ${address}, and ` : ""}run git pull in your other clones. Each push to ${origin.branch} is deployed.`,
+    )
+}

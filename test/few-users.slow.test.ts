@@ -24,7 +24,7 @@ const runs: readonly (readonly [string, Timing, boolean])[] = [
 
 it("stops or announces the bad releases of an application with three users, and no good one", async () => {
   const tasks = runs.map(([name, timing]) => {
-    const [of] = chosenCases("tracker,tracker-held-out,tracker-harmless", name)
+    const [of] = chosenCases("tracker,tracker-extra,tracker-harmless", name)
     return { name, of, users: 3, timing, seed: 1, isReference: false, measureMs: 2_500 }
   })
   const rows = await runInWorkers<Row>(worker, tasks, availableParallelism(), () => undefined)

@@ -1,7 +1,7 @@
 import { type Case, errorCases } from "./cases.ts"
-import { heldOutCases } from "./held-out-cases.ts"
 import { type SharedCase, sharedCases } from "./shared/cases.ts"
 import { silentCases } from "./silent-cases.ts"
+import { silentExtraCases } from "./silent-extra-cases.ts"
 
 export type SetCase = Case & { readonly set: string }
 export type AnyCase = SetCase | (SharedCase & { readonly set: string })
@@ -12,7 +12,7 @@ export const sets: Readonly<
 > = {
   errors: { cases: errorCases, minStopped: 0.95 },
   silent: { cases: silentCases, minStopped: 0.9 },
-  "held-out": { cases: heldOutCases, minStopped: 0.9 },
+  "silent-extra": { cases: silentExtraCases, minStopped: 0.9 },
   shared: { cases: sharedCases, minStopped: 1 },
 }
 

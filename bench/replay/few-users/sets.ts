@@ -1,14 +1,14 @@
 import type { TrackerCase } from "../../incidents/tracker-case.ts"
 import { trackerCases } from "../../incidents/tracker-cases.ts"
+import { trackerExtraCases } from "../../incidents/tracker-extra-cases.ts"
 import { trackerHarmlessCases } from "../../incidents/tracker-harmless-cases.ts"
-import { trackerHeldOutCases } from "../../incidents/tracker-held-out-cases.ts"
 
 export type SetCase = TrackerCase & { readonly set: string }
 
 const sets: Readonly<Record<string, readonly TrackerCase[]>> = {
   tracker: trackerCases,
   "tracker-harmless": trackerHarmlessCases,
-  "tracker-held-out": trackerHeldOutCases,
+  "tracker-extra": trackerExtraCases,
 }
 
 export function chosenCases(names: string, only: string): readonly SetCase[] {

@@ -1,8 +1,8 @@
 import type { Case } from "./cases.ts"
 import { bad, harmless } from "./storefront-case.ts"
 
-/** Releases of the storefront, written without reading or running the signals. The labels are model-labelled. */
-export const heldOutCases: readonly Case[] = [
+/** Further releases of the storefront, which have been used to correct the signals. The labels are model-labelled. */
+export const silentExtraCases: readonly Case[] = [
   // Visitor behaviour
   bad(
     "a catch-all route serves the home page in place of the bundle",

@@ -75,6 +75,7 @@ async function captureStates(): Promise<void> {
   await capture({ "no-data": `/a/billing/r/${paused.number}`, "app-no-data": "/a/billing" })
   const funnel = `/a/lamps/r/${(await scenario.withDeadButton()).number}`
   await capture({ funnel, "suggested-metrics": funnel })
+  await capture({ "halted-in-queue": `/a/notes/r/${(await scenario.withDestructiveMigration()).number}` })
   const commit = scenario.breakCheckout()
   await scenario.approve(commit)
   const { number } = await scenario.rollout(commit, "rolled-back")
@@ -130,12 +131,11 @@ async function takeScreenshots(): Promise<readonly string[]> {
       await page.emulateMedia({ colorScheme })
       await page.screenshot({ path: join(folder, `${name}-${variant}.png`), fullPage: true })
       flaws.push(...(await flawsOf(page)).map((flaw) => `${name}-${variant}: ${flaw}`))
-      if (name === "rolled-back" && variant === "desktop")
-        await page.screenshot({
-          path: join(folder, "readme.png"),
-          fullPage: true,
-          clip: { x: 0, y: 0, width: 1280, height: 1077 },
-        })
+      if (name === "rolled-back" && variant === "desktop") {
+        const last = await page.locator(".card", { hasText: "Incident summary" }).boundingBox()
+        const clip = { x: 0, y: 0, ...viewport, ...(last && { height: last.y + last.height + 14 }) }
+        await page.screenshot({ path: join(folder, "readme.png"), fullPage: true, clip })
+      }
     }
   }
   return flaws

@@ -63,6 +63,8 @@ describe.skipIf(noBrowser !== undefined)("an on-call engineer in Chromium", () =
     await withinClicks(3, findFailingEndpoint)
   })
 
+  it("sees the cause on the first screen", () => withinClicks(1, seeCause))
+
   it("copies the incident report", () => withinClicks(2, copyReport))
 
   it("unlocks under preventiveAction", () => withinClicks(6, unlock))
@@ -156,6 +158,17 @@ async function findFailingEndpoint(): Promise<void> {
     .first()
     .hover({ position: { x: 5, y: 20 } })
   assert.notEqual(await legend.innerText(), newest)
+}
+
+async function seeCause(): Promise<void> {
+  await click(link(/production.*rolled back/))
+  const card = (name: string): Locator => page.locator(".card", { has: page.getByRole("heading", { name }) })
+  await assertOnFirstScreen(
+    card("Findings").getByText("Proven"),
+    card("Errors in the logs").getByText("TypeError"),
+    card("Changes since").getByText("checkout.js"),
+    card("Failing signal").locator("canvas"),
+  )
 }
 
 async function copyReport(): Promise<void> {

@@ -37,7 +37,7 @@ export class Scenario {
   - { name: production, listen: ${production}, size: 2, gate: button, canary: [25%, 50%, 100%], bake: 2s,
       compare: { for: ${stepSeconds}s, warmup: 0s, minSamples: 30, extensions: 20, undecided: { harm: 300/min } } }`,
       )
-    const cluster = await Cluster.open(4, shop, { app: source })
+    const cluster = await Cluster.open(5, shop, { app: source })
     cluster.serve()
     await cluster.until("the server", () => cluster.call("GET", "/healthz"), slowMinute)
     return new Scenario(cluster)
@@ -101,6 +101,26 @@ export class Scenario {
       await visitors.stop()
       await traffic.stop()
     }
+  }
+
+  /** Adds the application `notes`, and returns a rollout that its migration trial has halted in the queue. */
+  async withDestructiveMigration(): Promise<RolloutSummary> {
+    const { cluster } = this
+    const rest = `release: { run: node migrate.js, copy: true }\nregions:\n  - { name: production, listen: ${cluster.ports[5]}, bake: 0s }`
+    const file = pipeline("notes", rest).replace("drain: 1s", "drain: 1s, data: [data]")
+    const repository = cluster.repositoryOf("notes", source, file)
+    const migrate = (subject: string, sql: string): string => {
+      const script = `import { DatabaseSync } from "node:sqlite"\nnew DatabaseSync("data/app.db").exec("${sql}")\n`
+      return this.commit(subject, { "migrate.js": script }, repository)
+    }
+    const first = migrate(
+      "Keep notes",
+      "CREATE TABLE notes (id INTEGER PRIMARY KEY, body TEXT); INSERT INTO notes (body) VALUES ('a'), ('b')",
+    )
+    await cluster.add(cluster.plane, "notes", repository)
+    await this.rollout(first, "succeeded", "notes")
+    migrate("Clear drafts", "UPDATE notes SET body = NULL")
+    return this.until("the halt", ({ rollouts }) => rollouts.find(({ tone }) => tone === "bad"), "notes")
   }
 
   commit(

@@ -3,6 +3,7 @@ import { accountView } from "../../src/api/views/account.ts"
 import { printRollout } from "../../src/cli/print.ts"
 import type { Gap, Hint } from "../../src/core/model/finding.ts"
 import type { DifferingPath, Verdict } from "../../src/core/model/verdict.ts"
+import { emptied, tried, trying } from "../../src/core/rollout/migration.fixture.ts"
 import { notificationsFor } from "../../src/engine/notifications.ts"
 import { oneRegion } from "../../src/testing/core-scenarios.ts"
 import { CoreWorld, verdict } from "../../src/testing/core-world.ts"
@@ -138,4 +139,60 @@ it("a crashing canary is rolled back for its crashes, not for missing monitoring
   })
   expect(why).toMatch(/its instances crashed \d times: .*exit code 1/)
   expect(why).not.toContain("monitoring")
+})
+
+/** The titles of the sections that are not folded, on a page with a logged error and a chart for each signal. */
+function sectionsOf({ state, now }: CoreWorld): readonly string[] {
+  const props = pageProps(state, now)
+  const charts = [{ title: "a chart", unit: "%", times: [1, 2], lines: [], markers: [] }]
+  const page = pages.render("rollout", {
+    ...props,
+    errors: [{ message: "TypeError: total is not a function", count: 4, isNew: true }],
+    signals: { ...props.signals, rows: props.signals.rows.map((row) => ({ ...row, charts })) },
+  })
+  return [...page.matchAll(/<section class="card"><div class="spread"><h2>(.*?)(?: since \w+)?</g)].map(
+    ([, title = ""]) => title,
+  )
+}
+
+const gaps: Gap[] = [{ signal: "memory_growth", coverage: "too-little-data", because: "too short" }]
+
+it.each([
+  ["rolled-back", true],
+  ["holding", false],
+])("the page of a rollout that is %s begins with the cause", (phase, critical) => {
+  const world = secondRelease()
+  const verdicts = [
+    verdict("ok", false, { metric: "latency" }),
+    verdict("worse", critical, { metric: "orders" }),
+  ]
+  evaluate(world, verdicts, { gaps })
+  expect(world.state.rollouts[2]?.phase.name).toBe(phase)
+  expect(sectionsOf(world).slice(0, 6)).toEqual([
+    "Findings",
+    "Failing signal",
+    "Errors in the logs",
+    "Changes",
+    "Incident summary",
+    "Not checked",
+  ])
+})
+
+it("the page of a rollout that is halted in the queue begins with the cause", () => {
+  const { world, end } = trying()
+  end(tried("unknown", emptied))
+  expect(sectionsOf(world).slice(0, 4)).toEqual([
+    "Findings",
+    "Errors in the logs",
+    "Changes",
+    "Migration trial",
+  ])
+})
+
+it("the page of a promoted release begins with what was not checked", () => {
+  const { world, end, save, latest } = trying()
+  end({ kind: "failed", because: "the copy failed" })
+  save()
+  expect(latest().phase.name).toBe("succeeded")
+  expect(sectionsOf(world).slice(0, 2)).toEqual(["Not checked", "Migration trial"])
 })

@@ -8,26 +8,26 @@ import { Layout } from "../layout.tsx"
 import { subjectsOf } from "../subjects.ts"
 import { formatDuration } from "../words.ts"
 import { Coverage, Findings } from "./rollout/account.tsx"
-import { ChangeList, ErrorList } from "./rollout/causes.tsx"
+import { Changes, LoggedErrors } from "./rollout/causes.tsx"
 import { Checks, Details, Migration, MigrationTrial } from "./rollout/details.tsx"
 import { Exploration } from "./rollout/exploration.tsx"
+import { FailingSignal } from "./rollout/failing-signal.tsx"
 import { Funnel } from "./rollout/funnel.tsx"
 import { Incident } from "./rollout/incident.tsx"
 import { Progress } from "./rollout/progress.tsx"
 import { Signals } from "./rollout/signals.tsx"
 import { SuggestedMetrics } from "./rollout/suggested-metrics.tsx"
 
-/** The state and the next action, then what was found and what was not checked. The measurements are folded. */
+/** The state and the next action, then the sections in the order that this state calls for. */
 export function RolloutPage(props: PageProps<"rollout">): VNode {
   const { rollout, now } = props
   const { summary } = rollout
-  const [hasFailed, isRunning] = [summary.tone === "bad", summary.tone === "busy"]
   return (
     <Layout
       {...props}
       title={`${rollout.app}#${summary.number}`}
       app={rollout.app}
-      refreshSeconds={isRunning ? 5 : 60}
+      refreshSeconds={summary.tone === "busy" ? 5 : 60}
     >
       <div class="heading">
         <div class="grow">
@@ -42,29 +42,7 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
         <Actions {...props} />
       </div>
       <Status {...props} />
-      <Findings {...props} />
-      <Exploration {...props} />
-      <MigrationTrial {...props} />
-      {isRunning && <Progress {...props} />}
-      <Coverage {...props} />
-      {hasFailed && <Incident {...props} />}
-      {!isRunning && <Progress {...props} />}
-      <Migration {...props} />
-      {summary.startedAt !== undefined && <Signals {...props} />}
-      <Funnel {...props} />
-      <Checks {...props} />
-      {!hasFailed && (
-        <div class="columns">
-          <Card title={rollout.from ? `Changes since ${rollout.from.commit}` : "Changes"}>
-            <ChangeList {...props} />
-          </Card>
-          {props.errors.length > 0 && (
-            <Card title="Errors in the logs">
-              <ErrorList {...props} />
-            </Card>
-          )}
-        </div>
-      )}
+      {summary.tone === "bad" ? <CauseFirst {...props} /> : <CoverageFirst {...props} />}
       <Card title="History">
         <Timeline
           entries={rollout.timeline.toReversed()}
@@ -76,6 +54,58 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
       <SuggestedMetrics {...props} />
       <Details {...props} />
     </Layout>
+  )
+}
+
+/** The reader of a stopped rollout looks for its cause, which must fit on the first screen of a laptop. */
+function CauseFirst(props: PageProps<"rollout">): VNode {
+  const { summary, tests, releaseCommand } = props.rollout
+  const hasFailedJob = [releaseCommand, ...tests].some((job) => job?.passed === false)
+  return (
+    <>
+      <div class="cause">
+        <Findings {...props} />
+        <FailingSignal {...props} />
+        {hasFailedJob && <Checks {...props} />}
+        {(props.errors.length > 0 || props.log) && <LoggedErrors {...props} />}
+        <Changes {...props} />
+      </div>
+      {summary.startedAt !== undefined && <Incident {...props} />}
+      <Funnel {...props} />
+      <MigrationTrial {...props} />
+      <Exploration {...props} />
+      {summary.startedAt === undefined && <Incident {...props} />}
+      <Coverage {...props} />
+      <Progress {...props} />
+      <Migration {...props} />
+      {summary.startedAt !== undefined && <Signals {...props} />}
+      {!hasFailedJob && <Checks {...props} />}
+    </>
+  )
+}
+
+/** Once a release is promoted, its gaps matter more than the long report of an exploration that it has passed. */
+function CoverageFirst(props: PageProps<"rollout">): VNode {
+  const { summary } = props.rollout
+  const [isRunning, isPromoted] = [summary.tone === "busy", summary.phase === "succeeded"]
+  return (
+    <>
+      <Findings {...props} />
+      {isPromoted && <Coverage {...props} />}
+      <Exploration {...props} />
+      <MigrationTrial {...props} />
+      {isRunning && <Progress {...props} />}
+      {!isPromoted && <Coverage {...props} />}
+      {!isRunning && <Progress {...props} />}
+      <Migration {...props} />
+      {summary.startedAt !== undefined && <Signals {...props} />}
+      <Funnel {...props} />
+      <Checks {...props} />
+      <div class="columns">
+        <Changes {...props} />
+        {props.errors.length > 0 && <LoggedErrors {...props} />}
+      </div>
+    </>
   )
 }
 

@@ -49,6 +49,8 @@ export type SignalRow = Pick<VerdictView, "unit" | "canary" | "control" | "becau
   readonly tone: Tone
   readonly status: string
   readonly charts: readonly Chart[]
+  /** The one of an endpoint's charts in which its finding can be seen, if any. */
+  readonly findingChart?: Chart | undefined
   /** Absent for an endpoint. */
   readonly verdict?: VerdictView
 }

@@ -53,6 +53,7 @@ export function endpointTable(
     const charts = [errors, latency].flatMap(({ chart, read }) =>
       comparisonChart(periods, chart, (period, side) => read(countsOf(period, name, side))),
     )
+    const isCharted = found[0]?.signal === "endpoints" && [path, "latency"].includes(found[0].path)
     const requests = { canary: count(onCanary, responses), baseline: count(onBaseline, responses) }
     const isElevated = count(onCanary, check.onCanary) >= minFailures && rate(onCanary) > tolerated.high
     const status = statusOf(
@@ -70,6 +71,7 @@ export function endpointTable(
         canary,
         control: baseline,
         charts,
+        findingChart: isCharted ? charts.find((chart) => chart.title === shown.chart.title) : undefined,
         ...status,
         ...(found[0] && figuresOf(found[0], visits, requests)),
       },

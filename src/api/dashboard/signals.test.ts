@@ -66,7 +66,14 @@ it.each([
     canary: { value: 1, samples: 270 },
   })
   expect(rows["GET /a"]).toMatchObject({ status: "Regression", canary: { value: 60 }, control: { value: 0 } })
+  expect(rows["GET /a"]?.findingChart).toBeUndefined()
   expect(rows["GET /fine"]?.status).toBe("OK")
+})
+
+it("chooses the chart in which an endpoint's finding can be seen", () => {
+  const side = (status: number) => ({ "GET /a": { [`status:${status}`]: 50, "ms:5": 50 } })
+  const rows = rowsOf([0, 1, 2].map((at) => intervalOf(side(500), side(200), at)))
+  expect(rows["GET /a"]).toMatchObject({ status: "Regression", findingChart: { title: "5xx rate" } })
 })
 
 it("calls no endpoint OK that has a widespread change", () => {

@@ -15,8 +15,10 @@ export function Findings({ rollout, exploration }: PageProps<"rollout">): VNode 
   const { app, summary, behind, account, answers } = rollout
   const { hints = [], widespread = [] } = account ?? {}
   const { withdrawable = [] } = answers ?? {}
+  const isStopped = summary.tone === "bad"
+  // An exploration's report lists its own findings, but it is below the first screen of a stopped rollout.
   const isShownHere = (entry: string | undefined): boolean =>
-    !exploration.report?.findings.some((finding) => finding.entry === entry)
+    isStopped || !exploration.report?.findings.some((finding) => finding.entry === entry)
   const found = account?.found.filter(({ entry }) => isShownHere(entry)) ?? []
   const accepted = answers?.accepted.filter(isShownHere) ?? []
   if (found.length + hints.length + accepted.length === 0) return null
@@ -71,7 +73,7 @@ export function Findings({ rollout, exploration }: PageProps<"rollout">): VNode 
   ]
   return (
     <Card title="Findings">
-      <Rows rows={rows} limit={5} />
+      <Rows rows={rows} limit={isStopped ? 3 : 5} />
       {widespread.map((entry) => (
         <div class="spread">
           <p class="grow">

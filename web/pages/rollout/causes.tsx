@@ -1,9 +1,9 @@
 import type { VNode } from "preact"
 import type { PageProps } from "../../../src/api/contract/pages.ts"
-import { Badge, logUrl, Rows, Time } from "../../components/basics.tsx"
+import { Badge, Card, logUrl, Rows, Time } from "../../components/basics.tsx"
 import { plural } from "../../words.ts"
 
-export function ChangeList({ changes: { commits, files, keys }, rollout }: PageProps<"rollout">): VNode {
+export function Changes({ changes: { commits, files, keys }, rollout }: PageProps<"rollout">): VNode {
   const names = (all: readonly string[]) =>
     all.length === 0 ? "No changes" : all.map((name) => <code class="tag">{name}</code>)
   const rows = commits.map(({ commit, subject, author }) => (
@@ -14,17 +14,23 @@ export function ChangeList({ changes: { commits, files, keys }, rollout }: PageP
     </li>
   ))
   return (
-    <dl class="facts">
-      <dt>Commits</dt>
-      <dd>{rows.length > 0 ? <Rows rows={rows} limit={4} /> : "No new commits"}</dd>
-      <dt>Files</dt>
-      <dd>
-        {files ? names(files.paths) : rollout.from ? "Not available" : "No previous release to compare with"}
-        {files && files.omitted > 0 && ` and ${files.omitted} more`}
-      </dd>
-      <dt>Configuration</dt>
-      <dd>{names(keys)}</dd>
-    </dl>
+    <Card title={rollout.from ? `Changes since ${rollout.from.commit}` : "Changes"}>
+      <dl class="facts">
+        <dt>Commits</dt>
+        <dd>{rows.length > 0 ? <Rows rows={rows} limit={4} /> : "No new commits"}</dd>
+        <dt>Files</dt>
+        <dd>
+          {files
+            ? names(files.paths)
+            : rollout.from
+              ? "Not available"
+              : "No previous release to compare with"}
+          {files && files.omitted > 0 && ` and ${files.omitted} more`}
+        </dd>
+        <dt>Configuration</dt>
+        <dd>{names(keys)}</dd>
+      </dl>
+    </Card>
   )
 }
 
@@ -32,7 +38,7 @@ export function ChangeList({ changes: { commits, files, keys }, rollout }: PageP
 const isInstant = (text: string): boolean =>
   /(Z|[+-]\d\d:?\d\d)$/.test(text) && !Number.isNaN(Date.parse(text))
 
-export function ErrorList({ errors, log, rollout, now }: PageProps<"rollout">): VNode {
+export function LoggedErrors({ errors, log, rollout, now }: PageProps<"rollout">): VNode {
   const rows = errors.map(({ message, at, path, count, isNew }) => (
     <li>
       <div class="grow">
@@ -50,13 +56,15 @@ export function ErrorList({ errors, log, rollout, now }: PageProps<"rollout">): 
     </li>
   ))
   return (
-    <div>
+    <Card
+      title="Errors in the logs"
+      aside={log && <a href={logUrl(rollout.app, log.instance)}>Open the instance log</a>}
+    >
       {rows.length > 0 ? (
         <Rows rows={rows} limit={3} />
       ) : (
         <p class="muted">No errors were found in the available logs.</p>
       )}
-      {log && <a href={logUrl(rollout.app, log.instance)}>Open the instance log</a>}
-    </div>
+    </Card>
   )
 }

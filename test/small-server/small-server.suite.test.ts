@@ -1,5 +1,5 @@
 // Five releases of an application that holds 100 MB, with the file of `immunity init`, under one memory limit for the
-// control plane, the agent, the router, the databases, the instances and all jobs.
+// control plane, the agent, the router, the databases, the instances and all jobs. `--releases 1` shortens it.
 
 import { execFileSync } from "node:child_process"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -8,7 +8,12 @@ import { expect, it } from "vitest"
 import { megabyte } from "../../src/lib/free-memory.ts"
 import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { Cluster } from "../support/cluster.ts"
+import { suiteOption } from "../support/suite-options.ts"
 import { MemoryCgroup, noMemoryCgroup } from "./memory-cgroup.ts"
+
+const releases = Number(suiteOption("releases") ?? 5)
+/** Both regions are tried before the sandbox migrates, and production again before its own migration. */
+const trialsPerRelease = 3
 
 const manifest = {
   name: "papi",
@@ -19,7 +24,7 @@ const manifest = {
 const schemaOf = (release: number): string =>
   `CREATE TABLE IF NOT EXISTS orders (id int); ALTER TABLE orders ADD COLUMN IF NOT EXISTS note${release} text`
 
-it("releases five times without killing a production process", async ({ skip }) => {
+it("deploys each release without killing a production process", async ({ skip }) => {
   skip(noMemoryCgroup !== undefined, noMemoryCgroup)
   using cgroup = new MemoryCgroup(1_024 * megabyte)
   await using cleanup = new AsyncDisposableStack()
@@ -41,7 +46,7 @@ it("releases five times without killing a production process", async ({ skip }) 
     statuses.push(response?.status ?? 0)
   }
   cleanup.use(setInterval(visit, 50))
-  for (let release = 1; release <= 5; release++) {
+  for (let release = 1; release <= releases; release++) {
     const commit = cluster.commit(`Add note ${release}`, "none", { "schema.sql": schemaOf(release) })
     await cluster.climb(commit, "succeeded", cluster.plane, 20 * 60_000)
     console.log(`release ${release}: at most ${Math.round(peak / megabyte)} MB, ${cgroup.kills} kills so far`)
@@ -56,7 +61,8 @@ it("releases five times without killing a production process", async ({ skip }) 
   expect(reasons("instance-crashed")).toEqual([])
   expect(statuses.filter((status) => status !== 200)).toEqual([])
   expect(lastingProcesses(cluster)).toEqual(lasting)
-  expect(reasons("migration-trial-ended").filter((text) => text.startsWith("tried"))).toHaveLength(10)
+  const trials = reasons("migration-trial-ended").filter((text) => text.startsWith("tried"))
+  expect(trials).toHaveLength(releases * trialsPerRelease)
 })
 
 /** Writes the project's files as its developer would, on another machine. Only the ports of init's file are changed. */

@@ -96,7 +96,7 @@ if (options.learn) {
 
 /** I1 to I52 and L1 to L7 of docs/internals/simulation.md. */
 const promises = [
-  ...Array.from({ length: 51 }, (_, i) => `I${i + 1}`),
+  ...Array.from({ length: 52 }, (_, i) => `I${i + 1}`),
   ...Array.from({ length: 7 }, (_, i) => `L${i + 1}`),
 ]
 const covered = new Set(found.flatMap(rulesOf))

@@ -142,4 +142,11 @@ export const dataMutants: readonly Mutant[] = [
       { scenario: "clients return after an unknown trial" },
     ],
   }),
+  ...mutantsOf("src/core/rollout/pause.ts", {
+    "data: a migration does not wait for its region to pause": [
+      "if (!isPausing(app, rollout)) return false",
+      "return false",
+      inDefaults('"migration":"compatible"'),
+    ],
+  }),
 ]

@@ -134,7 +134,7 @@ async function follow({ app, regions }: Policy, commit: string, { dir, origin }:
   line(`Waiting for the first release of ${app}. It continues if you press Ctrl-C.`)
   await followCommit({}, app, commit.slice(0, 7), timeoutOf())
   const isLive = process.exitCode === exit.ok
-  const backups = await readSettings(locationsIn(dir).agent)
+  const backups = await readSettings((await locationsIn(dir)).agent)
   // The next scheduled one may be a day away.
   if (isLive && backups && !backups.isOff) {
     line("Taking the first backup.")

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from "node:fs"
-import type { Command } from "commander"
+import { type Command, Help } from "commander"
 import { commands } from "../src/api/contract/commands.ts"
 import type { Definition } from "../src/api/contract/definition.ts"
 import { type Operation, type Token, tokenFor } from "../src/api/contract/operation.ts"
@@ -104,7 +104,8 @@ const escaped = (cell: string): string => cell.replaceAll("|", "\\|")
 /** A row for each command that does something itself: one with options, or without commands below it. */
 function rowsOf(command: Command, path: string): readonly Row[] {
   const usage = command.usage().replace(/\[(options|command)\] ?/g, "")
-  const visible = command.createHelp().visibleCommands(command)
+  // Unlike the command's own help, this includes the advanced commands.
+  const visible = new Help().visibleCommands(command)
   const below = command.commands
     .filter((one) => visible.includes(one))
     .filter((one) => one.name() !== "complete" && one.parent === command)

@@ -2,9 +2,9 @@ import type { Command } from "commander"
 
 const groups = {
   admin: "Manage the server: health, users, tokens, certificates, backups",
-  analysis: "Check metrics and review the accuracy of past decisions",
+  analysis: "Check metrics, review dry runs, and analyze another pipeline",
   responses: "Review the responses that a release changes, or withdraw an acceptance",
-  app: "Add, list, pause, preview and remove applications",
+  app: "Add, list, scale, pause, preview and remove applications",
   audit: "Export and verify the audit log",
   automation: "Manage which actions are taken automatically",
   config: "Manage the configuration and secrets of an application",
@@ -19,7 +19,7 @@ const groups = {
   rollout: "Inspect, approve, halt or retry a rollout",
   services: "Change, export, import or delete an application's databases and other services",
   snapshot: "List and restore the data from before a migration",
-  tools: "Validate, import and export files; shell completion",
+  tools: "Validate and import files; shell completion",
 }
 
 /** Returns a parent command such as `immunity lock`, and creates it if necessary. */

@@ -1,6 +1,6 @@
 import type { Command } from "commander"
 import { expect, it } from "vitest"
-import { dailyCommands, groupedCommands } from "./help.ts"
+import { advancedCommands, dailyCommands, groupedCommands } from "./help.ts"
 import { createProgram } from "./program.ts"
 
 const program = await createProgram()
@@ -24,6 +24,13 @@ it("every command can be found from the top-level help", () => {
     ...Object.entries(groupedCommands).flat().join(" ").split(" "),
   ]
   expect(new Set([...listed, "help", "complete"])).toEqual(new Set(program.commands.map((one) => one.name())))
+})
+
+it.each(advancedCommands)("%s remains a command of its group, whose help does not list it", (path) => {
+  const command = at(program, path.split(" ")) as Command
+  const parents = program.commands.filter(({ commands }) => commands.includes(command))
+  expect(parents).toHaveLength(1)
+  expect(parents[0]?.helpInformation()).not.toMatch(new RegExp(`^  ${command.name()} `, "m"))
 })
 
 it("partial loading defines each command with all its options and subcommands", async () => {

@@ -1,13 +1,11 @@
-import type { Command } from "commander"
+import { type Command, Help } from "commander"
 import { exit, exitMeanings, Stop } from "../lib/exit.ts"
 import { group } from "./groups.ts"
 
 export const dailyCommands: Readonly<Record<string, string>> = {
   demo: "Watch a bad release being rolled back on this machine",
-  compare: "Use two commits in a browser, and report what changed",
-  analyze: "Compare a canary with its baseline, wherever they are deployed",
-  init: "Create immunity.yaml for the project in this folder",
-  serve: "Run the server and its dashboard",
+  service: "Set up this machine as a server: immunity service install",
+  init: "Create immunity.yaml for the project in this folder, and deploy it",
   status: "Show the state of applications and whether action is needed",
   why: "Explain the latest decision",
   logs: "Print the logs of an application, instance or build",
@@ -15,19 +13,38 @@ export const dailyCommands: Readonly<Record<string, string>> = {
   rollback: "Roll back to an earlier release",
   lock: "List, set and release deployment locks",
   config: "Manage configuration and secrets",
-  scale: "Change the number of instances",
   run: "Run a one-off command or console",
+  backup: "Set up, take and list backups",
+  serve: "Run the server in the foreground, without systemd",
+  compare: "Use two commits in a browser, and report what changed",
 }
 
 /** Top-level commands that are also listed under a group: `immunity rollout halt` is `immunity halt`. */
 export const groupedCommands: Readonly<Record<string, string>> = {
-  app: "ls open watch release pause resume preview maintenance override services snapshot",
+  app: "ls open watch release scale pause resume preview maintenance override services snapshot",
   rollout: "show timeline errors approve accept reject halt resume retry responses bisect verify",
   instances: "servers schedules drift replace pools drill",
-  analysis: "metrics record adoption dry-run automation incident replay judge simulate",
+  analysis: "analyze metrics record adoption dry-run automation incident replay judge simulate",
   admin: "doctor service chart agent router backup restore kill-switch user token webhook certificate audit",
   tools: "validate import export driver schema completion",
 }
+
+/** They work like any other, but only `immunity help advanced` lists them. */
+export const advancedCommands: readonly string[] = [
+  "record",
+  "adoption",
+  "automation",
+  "incident",
+  "replay",
+  "metrics mine",
+  "bisect",
+  "verify",
+  "export",
+  "judge",
+  "import kayenta",
+  "driver",
+  "chart",
+]
 
 const find = ({ commands }: Command, name: string): Command | undefined =>
   commands.find((command) => command.name() === name || command.aliases().includes(name))
@@ -38,14 +55,20 @@ export function addHelp(program: Command): void {
     const commands = group(program, name).commands as Command[]
     commands.push(...members.split(" ").flatMap((member) => find(program, member) ?? []))
   }
+  const advanced = advancedCommands.map((path) => commandAt(program, path.split(" ")))
+  const visibleCommands = (parent: Command): Command[] =>
+    new Help().visibleCommands(parent).filter((command) => !advanced.includes(command))
+  for (const parent of program.commands) parent.configureHelp({ visibleCommands })
   program.helpInformation = () => summary(program)
   program
     .helpCommand(false)
     .command("help [topic...]")
-    .description("Show help for a command, or list the exit codes with: help exit-codes")
-    .action((topic: readonly string[]) =>
-      topic.join() === "exit-codes" ? printExitCodes() : printHelp(program, topic),
-    )
+    .description("Show help for a command, or for the topics advanced and exit-codes")
+    .action((topic: readonly string[]) => {
+      if (topic.join() === "exit-codes") printExitCodes()
+      else if (topic.join() === "advanced") printAdvanced(program)
+      else commandAt(program, topic).outputHelp()
+    })
 }
 
 function summary(program: Command): string {
@@ -55,11 +78,11 @@ function summary(program: Command): string {
     ...Object.entries(dailyCommands).map(([name, text]) => row(name, text)),
     "",
     ...Object.keys(groupedCommands).map((name) => row(name, group(program, name).description())),
-    "For subcommands and options, run: immunity help <command>\n",
+    "For more, run: immunity help <command>, or immunity help advanced\n",
   ].join("\n")
 }
 
-function printHelp(program: Command, topic: readonly string[]): void {
+function commandAt(program: Command, topic: readonly string[]): Command {
   let command = program
   for (const [at, name] of topic.entries()) {
     const next = find(command, name)
@@ -70,7 +93,13 @@ function printHelp(program: Command, topic: readonly string[]): void {
       )
     command = next
   }
-  command.outputHelp()
+  return command
+}
+
+function printAdvanced(program: Command): void {
+  process.stdout.write("Few installations need these commands; see docs/advanced.md.\n")
+  for (const path of advancedCommands)
+    process.stdout.write(`  ${path.padEnd(16)}${commandAt(program, path.split(" ")).description()}\n`)
 }
 
 function printExitCodes(): void {

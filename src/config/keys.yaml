@@ -836,7 +836,7 @@ regions[].canary:
 regions[].ramp:
   about: Raises the weight as fast as the evidence allows, in place of `canary`. `adaptive` is short for a `harm` of `5/min`.
   rollback: unused
-  see: deploy/regions.md#adaptive-ramp
+  see: advanced.md#adaptive-ramp
   example: adaptive
 regions[].ramp.harm:
   about: The number of additional failures per minute that you accept while the analysis is inconclusive.
@@ -1129,7 +1129,7 @@ judge:
   about: The statistical method. `kayenta` is for teams that are migrating from Spinnaker.
   rollback: unused
   default: sequential
-  see: analysis/kayenta.md
+  see: advanced.md#keep-kayentas-judge
   example: kayenta
 judge.type:
   about: Selects Kayenta's judge, with the following options.
@@ -1417,7 +1417,7 @@ drift:
 surge:
   about: Limits the extra instance time that a release uses.
   rollback: unused
-  see: operate/capacity-and-cost.md#cost
+  see: advanced.md#limit-the-cost-of-a-release
   example: { budget: 2h }
 surge.budget:
   about: The running time of extra instances, over all regions.

@@ -554,7 +554,7 @@ describe("the guides", () => {
   })
 
   it("show a choice of Kayenta's judge that is valid as it stands", () => {
-    const guide = readFileSync("docs/analysis/kayenta.md", "utf8")
+    const guide = readFileSync("docs/advanced.md", "utf8")
     const shown = /```yaml\n(judge:[\s\S]*?)```/.exec(guide)?.[1]
     expect(policyOf(read(short + shown)).judge).toMatchObject({
       groups: { errors: 60 },

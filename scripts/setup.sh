@@ -20,6 +20,7 @@
 #   scripts/setup.sh incidents  also PostgreSQL and Redis, for the benchmarks
 #   scripts/setup.sh image    also Podman, PostgreSQL and Docker Compose, for the suite image
 #   scripts/setup.sh release  also Podman, PostgreSQL and Helm, for the images and the chart of a release
+#   scripts/setup.sh debian   also an empty Debian and the programs that boot it, for the suite first-server
 #   scripts/setup.sh docker   also Docker, to run the tests with containers on it (IMMUNITY_OWN_ENGINE=docker)
 set -eu
 cd "$(dirname "$0")/.."
@@ -43,7 +44,7 @@ fi
 scripts/record-commit.sh
 
 what=${1:-}
-case $what in tests | analyze | apps | migrations | restores | aws | browsers | jvm | routers | containers | faults | docker | kubernetes | incidents | image | release) ;; *) exit 0 ;; esac
+case $what in tests | analyze | apps | migrations | restores | aws | browsers | jvm | routers | containers | faults | docker | kubernetes | incidents | image | release | debian) ;; *) exit 0 ;; esac
 missing=
 if [ "$what" = tests ] || [ "$what" = routers ] || [ "$what" = faults ]; then
   [ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || missing="$missing haproxy"
@@ -134,6 +135,11 @@ if [ "$what" = faults ]; then
   command -v ip >/dev/null 2>&1 || missing="$missing iproute2"
   command -v iptables >/dev/null 2>&1 || missing="$missing iptables"
 fi
+if [ "$what" = debian ]; then
+  [ -x /usr/sbin/debootstrap ] || missing="$missing debootstrap"
+  command -v systemd-nspawn >/dev/null 2>&1 || missing="$missing systemd-container"
+  command -v slirp4netns >/dev/null 2>&1 || missing="$missing slirp4netns"
+fi
 if [ -n "$missing" ]; then
   if command -v apt-get >/dev/null 2>&1 && [ "$(id -u)" = 0 ]; then
     echo "setup: installing$missing" >&2
@@ -196,3 +202,10 @@ fi
 [ "$what" != kubernetes ] ||
   fetch_program "${IMMUNITY_KUBERNETES:-$cache/kubernetes}" coredns \
     kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 kubernetes-helm etcd coredns
+debian=${IMMUNITY_DEBIAN:-$cache/debian}
+if [ "$what" = debian ] && [ ! -d "$debian" ] && [ -x /usr/sbin/debootstrap ] && [ "$(id -u)" = 0 ]; then
+  echo "setup: installing an empty Debian into $debian" >&2
+  /usr/sbin/debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,ca-certificates,iproute2,openssh-server,curl,procps \
+    "${IMMUNITY_DEBIAN_RELEASE:-bookworm}" "$debian.$$" >/dev/null
+  mv "$debian.$$" "$debian"
+fi

@@ -32,6 +32,7 @@ export const suites: Menu = {
   ),
   ...folder("upgrade", "Two servers go from each released commit to this one and back, under traffic"),
   ...folder("guide", "Every command and output of the tutorial", "browsers"),
+  ...folder("first-server", "Your first server and first week, on an empty Debian", "tests", "debian"),
   ...folder("apps", "Ordinary applications, from init to a rollback", "apps"),
   ...folder("migrations", "Harmful migrations in Django, Rails and Knex, on both databases", "migrations"),
   ...folder("restores", "Snapshots and restores on the oldest and the newest PostgreSQL", "restores"),

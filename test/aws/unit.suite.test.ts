@@ -1,16 +1,14 @@
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { serviceUnit } from "../../src/providers/aws/user-data.ts"
 import { testFolder } from "../../src/testing/folders.ts"
 import { until } from "../../src/testing/wait.ts"
+import { cgroups, removeCgroup } from "../support/cgroups.ts"
 
 const systemd = "/lib/systemd/systemd"
-const cgroups = ["/sys/fs/cgroup/unified", "/sys/fs/cgroup"].find((at) =>
-  existsSync(`${at}/cgroup.controllers`),
-)
 const canRun =
   existsSync(systemd) &&
   cgroups !== undefined &&
@@ -53,12 +51,6 @@ function boot(dir: string, script: string): Instance {
     systemctl: (...args) => spawnSync("systemctl", ["--user", ...args], { env }).status === 0,
     isPoweredOff: () => manager.exitCode !== null,
   }
-}
-
-function removeCgroup(path: string): void {
-  for (const entry of readdirSync(path, { withFileTypes: true }))
-    if (entry.isDirectory()) removeCgroup(join(path, entry.name))
-  rmdirSync(path)
 }
 
 describe.skipIf(!canRun)("the application's unit under systemd", () => {

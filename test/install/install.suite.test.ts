@@ -1,10 +1,11 @@
 import { execFile } from "node:child_process"
-import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync } from "node:fs"
+import { chmodSync, mkdirSync, readFileSync, realpathSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
 import { promisify } from "node:util"
 import { afterAll, expect, it } from "vitest"
 import { findBrowser } from "../../src/browser/find-browser.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
+import { packed } from "../support/packed.ts"
 import { progress } from "../support/steps.ts"
 import { suiteOption } from "../support/suite-options.ts"
 
@@ -34,18 +35,6 @@ const env = {
     .join(":"),
 }
 
-/** Packs a copy of the checkout, because npm builds the program again, and other tests are running this one. */
-async function packed(): Promise<string> {
-  const copy = join(dir, "checkout")
-  mkdirSync(copy)
-  for (const name of readdirSync(checkout))
-    if (/^(node_modules$|release$|\.git$|\.node)/.test(name))
-      symlinkSync(join(checkout, name), join(copy, name))
-    else cpSync(join(checkout, name), join(copy, name), { recursive: true, verbatimSymlinks: true })
-  const { stdout } = await run("npm", ["pack", "--silent", "--pack-destination", dir], { cwd: copy })
-  return join(dir, stdout.trim().split("\n").at(-1) ?? "")
-}
-
 async function committed(): Promise<string> {
   const repository = join(home, "immunity.git")
   await run("git", ["init", "--quiet", "--bare", "--initial-branch=main", repository])
@@ -61,7 +50,7 @@ sed -i 's/name="body"/name="text"/' pages.js && commit "Rename a field"
 ../node_modules/.bin/immunity compare 2>&1; echo "exit code $?"`
 
 const sources = [
-  ["tarball", packed],
+  ["tarball", () => packed(dir)],
   ["git", committed],
 ] as const
 

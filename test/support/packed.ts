@@ -1,0 +1,19 @@
+import { execFile } from "node:child_process"
+import { cpSync, mkdirSync, readdirSync, symlinkSync } from "node:fs"
+import { join, resolve } from "node:path"
+import { promisify } from "node:util"
+
+const run = promisify(execFile)
+const checkout = resolve(".")
+
+/** Packs a copy of the checkout, because npm builds the program again, and other tests are running this one. */
+export async function packed(dir: string): Promise<string> {
+  const copy = join(dir, "checkout")
+  mkdirSync(copy)
+  for (const name of readdirSync(checkout))
+    if (/^(node_modules$|release$|\.git$|\.node)/.test(name))
+      symlinkSync(join(checkout, name), join(copy, name))
+    else cpSync(join(checkout, name), join(copy, name), { recursive: true, verbatimSymlinks: true })
+  const { stdout } = await run("npm", ["pack", "--silent", "--pack-destination", dir], { cwd: copy })
+  return join(dir, stdout.trim().split("\n").at(-1) ?? "")
+}

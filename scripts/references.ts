@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs"
+import { writeFileSync } from "node:fs"
 import { type Command, Help } from "commander"
 import { commands } from "../src/api/contract/commands.ts"
 import type { Definition } from "../src/api/contract/definition.ts"
@@ -17,12 +17,18 @@ import {
 import { exit, exitMeanings } from "../src/lib/exit.ts"
 import { type OwnMetric, ownMetrics } from "../src/telemetry/metric-list.ts"
 import { type Input, inputs } from "../test/limits/inputs.ts"
+import { pages } from "../test/manual/pages.ts"
 import { judgeTables } from "./judge-reference.ts"
+import { manualFigures } from "./manual-figures.ts"
+import { verificationTables } from "./verification-example.ts"
 import { yamlReference } from "./yaml-reference.ts"
+
+/** A `generated` part has lines of its own, and a `figure` stands within a sentence. */
+const markedPart = /(<!-- (?:generated|figure): ([a-z][\w ]*) -->\n?).*?(<!-- end -->)/gs
 
 type Row = readonly string[]
 
-/** The pages of the manual whose tables come from the code, as they should be. */
+/** The pages of the manual whose tables or figures come from the code, as they should be. */
 export async function references(): Promise<ReadonlyMap<string, string>> {
   const operations: readonly Operation[] = [...Object.values(reads), ...Object.values(commands)]
   const tables: Readonly<Record<string, readonly Row[]>> = {
@@ -41,6 +47,7 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
       ...operations.map((operation) => [addressOf(operation), ...accessTo(operation)]),
     ],
     ...judgeTables(),
+    ...verificationTables(),
     "file words": wordsOf(fileWords),
     "segment words": wordsOf(segmentWords),
     "endpoint words": wordsOf(endpointWords),
@@ -60,14 +67,10 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
   const parts = {
     ...Object.fromEntries(Object.entries(tables).map(([name, rows]) => [name, table(rows)])),
     keys: yamlReference(),
+    ...manualFigures(),
   }
-  const pages = [
-    ...["access", "cli", "http-api", "immunity-yaml", "limits", "metrics", "thresholds", "word-lists"].map(
-      (name) => `docs/reference/${name}.md`,
-    ),
-    "docs/analysis/signals.md",
-  ]
-  return new Map(pages.map((page) => [page, filled(readFileSync(page, "utf8"), parts)]))
+  const marked = pages.filter(({ text }) => text.match(markedPart))
+  return new Map(marked.map(({ file, text }) => [file, filled(text, parts)]))
 }
 
 const limitOf = ({ name, unit, max, bring }: Input): readonly Promise<Row>[] =>
@@ -91,10 +94,11 @@ function accessTo(operation: Operation & Pick<Definition, "label">): Row {
 }
 
 const filled = (page: string, parts: Readonly<Record<string, string>>): string =>
-  page.replace(
-    /(<!-- generated: (.+?) -->\n).*?(<!-- end -->)/gs,
-    (_, start: string, name: string, end: string) => `${start}${parts[name]}${end}`,
-  )
+  page.replace(markedPart, (_, start: string, name: string, end: string) => {
+    if (parts[name] === undefined)
+      throw new Error(`the marker "${name}" must be one of ${Object.keys(parts).join(", ")}`)
+    return `${start}${parts[name]}${end}`
+  })
 
 const table = ([head = [], ...rows]: readonly Row[]): string =>
   [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.map(escaped).join(" | ")} |\n`).join("")

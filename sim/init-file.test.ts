@@ -19,6 +19,8 @@ const values: Values = {
   leftOut: [undefined, ["a proxy"]],
   examples: [undefined],
   paths: [undefined, [{ prefix: "/api", strip: true, service: undefined, file: "vite.config.js" }]],
+  host: [undefined, "shop.example"],
+  notify: [undefined, { webhook: "alerts" }],
   sibling: [undefined, "papi-api"],
   preset: [undefined],
   programs: [undefined, ["bin"]],
@@ -100,7 +102,9 @@ function keysIn(node: unknown, path: string): readonly string[] {
 
 it("the simulated files have every key and option that init can write", () => {
   const plans = Array.from({ length: 200 }, (_, seed) => generateWithDefaults(seed + 1).apps).flat()
-  const simulated = keysOfAll(plans.flatMap((plan) => (plan.init ? initFile(plan, plan.init, []) : [])))
+  const simulated = keysOfAll(
+    plans.flatMap((plan) => (plan.init ? initFile(plan, plan.init, [{ webhook: "alerts" }]) : [])),
+  )
   const missing = [...keysThatInitWrites()].filter((key) => !simulated.has(key))
   expect(missing, "add a trait for each in sim/init-file.ts, and model its effects").toEqual([])
 })

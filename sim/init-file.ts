@@ -59,7 +59,12 @@ export function initFile(plan: AppPlan, { traits, hasSchedule }: InitPlan, notif
   const file = parse(pipelineFile(projectOf(plan, traits)))
   const production = { ...file.regions.pop(), name: "prod", ...(plan.gate && { gate: "button" }) }
   const first = { ...production, traffic: "production" }
-  const second = { ...first, name: "prod2", listen: first.listen && 8103 }
+  const second = {
+    ...first,
+    name: "prod2",
+    listen: first.listen && 8103,
+    host: first.host && `eu.${first.host}`,
+  }
   file.regions.push(...(plan.secondRegion ? [first, second] : [production]))
   if (hasSchedule) file.processes = { ...file.processes, report: { start: "report", schedule: "* * * * *" } }
   return stringify({ ...file, notify })
@@ -76,6 +81,7 @@ function projectOf({ name, strategy, sandbox, procfile }: AppPlan, traits: reado
     config: "env",
     keepFor: "1h",
     ports: [8101, 8102],
+    ...(traits.includes("forwards-paths") && { host: `${name}.example` }),
     ...(isSingleton && { singleton: { scope: "region", because: "it locks its data" } }),
     ...(procfile && {
       processes: [

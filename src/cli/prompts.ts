@@ -5,14 +5,14 @@ import { exit, Stop } from "../lib/exit.ts"
 import { line, safe } from "../lib/terminal.ts"
 
 export const askText = async (message: string): Promise<string> =>
-  entered(await text({ message: safe(message) })).trim()
+  entered<string>(await text({ message: safe(message) })).trim()
 
 /** The input is not shown. */
 export const askSecret = async (message: string): Promise<string> =>
-  (entered(await password({ message: safe(message) })) ?? "").trim()
+  (entered<string | undefined>(await password({ message: safe(message) })) ?? "").trim()
 
 export const askYesOrNo = async (message: string, initialValue = true): Promise<boolean> =>
-  entered(await confirm({ message: safe(message), initialValue }))
+  entered<boolean>(await confirm({ message: safe(message), initialValue }))
 
 /** Returns a key of `labels`. The first one is the default. */
 export async function askChoice<Key extends string>(

@@ -57,7 +57,8 @@ export function instanceCommands(
   }
 
   async function repeatedStart({ id, digest }: InstanceSpec, signal: AbortSignal): Promise<AgentResult> {
-    if (!(await compute.list(signal)).some((running) => running.id === id)) {
+    const isListed = (await compute.list(signal)).some((running) => running.id === id)
+    if (!isListed && !(await compute.isUnlisted?.(id, signal))) {
       if (state.spec(id)) monitor.reportLost(id)
       return refused(`${id} has already exited; instance IDs cannot be reused; start a new instance instead`)
     }

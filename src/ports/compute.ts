@@ -106,6 +106,8 @@ export interface Compute {
   /** The streams of a task that was started with a `session`. Absent: it has no input, and writes a log. */
   streams?(id: InstanceId): TaskStreams | undefined
   list(signal: AbortSignal): Promise<readonly RunningInstance[]>
+  /** Whether `list` lacks an instance only because it is outdated. It asks the platform, and rejects without a response. */
+  isUnlisted?(id: InstanceId, signal: AbortSignal): Promise<boolean>
   /** Problems of this server that do not stop instances, each with the fix; known after the first `list`. */
   warnings?(): readonly string[]
   /** The configuration that `start` handed over, where the provider can read it back. */

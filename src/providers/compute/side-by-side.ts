@@ -65,6 +65,7 @@ export function sideBySide({ dir, processes, containers: open }: SideBySideParts
     wasKilled: (id) => (processes.wasKilled?.(id) || opened?.wasKilled?.(id)) ?? false,
     forget: async (id) => (await ownerOf(id)).forget(id),
     list: async (signal) => (await Promise.all([processes.list(signal), listContainers(signal)])).flat(),
+    isUnlisted: async (id, signal) => (await ownerOf(id)).isUnlisted?.(id, signal) ?? false,
     streams: (id) => processes.streams?.(id) ?? opened?.streams?.(id),
     warnings: () => [
       ...(processes.warnings?.() ?? []),

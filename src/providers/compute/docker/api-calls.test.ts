@@ -21,6 +21,7 @@ describe("container engine API calls", () => {
   let now: number
   let container: Container | undefined
   let objection: () => Promise<string | undefined>
+  let isListLate: boolean
   let started: number
   /** The number of starts that find their port taken. */
   let taken: number
@@ -33,12 +34,13 @@ describe("container engine API calls", () => {
     now = 0
     container = undefined
     objection = async () => undefined
+    isListLate = false
     started = 0
     taken = 0
     comparing = []
     const containers: Partial<Containers> = {
       find: async () => container,
-      list: async () => (container ? [container] : []),
+      list: async () => (isListLate ? Promise.reject(new Error("timed out")) : container ? [container] : []),
       create: async ({ name, image }) => {
         container = {
           id: "1",
@@ -104,6 +106,16 @@ describe("container engine API calls", () => {
     taken = 1_000
     await expect(compute.start(spec, by, signal)).rejects.toThrow("address already in use")
     expect(started).toBe(13)
+  })
+
+  it("finds a container that started after a slow engine's last list, unless it was removed", async () => {
+    await compute.list(signal)
+    isListLate = true
+    await compute.start(spec, by, signal)
+    expect(await compute.list(signal)).toEqual([])
+    expect(await compute.isUnlisted?.(spec.id, signal)).toBe(true)
+    container = undefined
+    expect(await compute.isUnlisted?.(spec.id, signal)).toBe(false)
   })
 
   it("an instance that needs a pod is not started", async () => {

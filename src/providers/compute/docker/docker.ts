@@ -317,6 +317,11 @@ class DockerCompute implements Compute {
     return instances
   }
 
+  async isUnlisted(id: string, signal: AbortSignal): Promise<boolean> {
+    const container = await this.#parts.containers.find(this.#name(id), signal)
+    return container !== undefined && container.state !== "created" && !this.#layers.leaving.has(id)
+  }
+
   #metered(container: Container, namespaces: Namespaces): readonly MeteredInstance[] {
     const id = this.#instanceOf(container)
     if (id === undefined || container.state !== "running") return []

@@ -1,5 +1,6 @@
 // On a server, `init` offers to take the steps that it would otherwise print.
 import { existsSync, readFileSync } from "node:fs"
+import { setTimeout as sleep } from "node:timers/promises"
 import type { ConfigurationView } from "../../../api/contract/configuration.ts"
 import type { AppSummary, AppView } from "../../../api/contract/views.ts"
 import { backUpNow } from "../../../backup/commands.ts"
@@ -130,16 +131,25 @@ async function newValues(
   return values
 }
 
+/** Waits until the status shows it, which takes a few seconds because the agent polls for the result. */
+async function takeFirstBackup(app: string, dir: string): Promise<void> {
+  line("Taking the first backup.")
+  const startedAt = Date.now()
+  await backUpNow({ dir })
+  for (const deadline = Date.now() + 20_000; Date.now() < deadline; await sleep(500)) {
+    const { backup } = await client({}).get<AppView>(`/v1/apps/${app}`)
+    if ((backup?.takenAt ?? 0) >= startedAt) return
+  }
+}
+
 async function follow({ app, regions }: Policy, commit: string, { dir, origin }: Deployment): Promise<void> {
   line(`Waiting for the first release of ${app}. It continues if you press Ctrl-C.`)
   await followCommit({}, app, commit.slice(0, 7), timeoutOf())
   const isLive = process.exitCode === exit.ok
   const backups = await readSettings((await locationsIn(dir)).agent)
   // The next scheduled one may be a day away.
-  if (isLive && backups && !backups.isOff) {
-    line("Taking the first backup.")
-    await backUpNow({ dir }).catch((error: unknown) => line(errorText(error), "bad"))
-  }
+  if (isLive && backups && !backups.isOff)
+    await takeFirstBackup(app, dir).catch((error: unknown) => line(errorText(error), "bad"))
   line()
   printApp(await client({}).get<AppView>(`/v1/apps/${app}`))
   const { hosts, listen } = regions.at(-1) ?? {}

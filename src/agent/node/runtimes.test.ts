@@ -77,9 +77,17 @@ describe("the Node of a build", () => {
   it("does not change when the server's default does", async () => {
     const { dir, open, build } = server()
     await build({ ".nvmrc": "22" })
-    expect(await build({}, { hasArtifacts: true }, open(join(dir, "node-18.19.0")))).toMatchObject({
+    expect(await build({}, { hasArtifacts: true }, open(join(dir, ".node.v22/bin")))).toMatchObject({
       version: "20.20.2",
     })
+  })
+
+  it("is an outdated default of the server only for an application that already has it", async () => {
+    const { dir, open, build } = server()
+    const nodes = open(join(dir, "node-18.19.0"))
+    writeFileSync(join(dir, "node-versions.json"), '{ "shop": 18 }')
+    expect(await build({}, { hasArtifacts: true }, nodes)).toMatchObject({ version: "18.19.0" })
+    expect(await build({}, { app: "blog" }, nodes)).toMatchObject({ version: "20.20.2" })
   })
 
   it("stays Immunity's own for an application that has always had it", async () => {

@@ -25,6 +25,8 @@ export type NodeRuntimeParts = {
 const fetchTimeoutMs = 10 * 60_000
 /** An instance that is being restarted must not wait for a fetch that has just failed. */
 const refetchAfterMs = 10 * 60_000
+/** Debian 12 and Ubuntu 24.04 install Node 18 with npm, on which current frameworks fail. */
+const oldestDefault = 20
 
 const own: InstalledNode = { version: process.versions.node, folder: dirname(process.execPath) }
 const majorOf = (version: string): number => Number.parseInt(version, 10)
@@ -98,7 +100,10 @@ export class ServerNodes implements NodeRuntimes {
     return this.#queue.run("defaults", async () => {
       const stored = ((await readJson(file)) ?? {}) as Readonly<Record<AppName, number>>
       const known = Object.hasOwn(stored, app) ? stored[app] : hasArtifacts ? majorOf(own.version) : undefined
-      const node = installed.find(({ version }) => majorOf(version) === known) ?? installed[0] ?? own
+      const node =
+        installed.find(({ version }) => majorOf(version) === known) ??
+        installed.find(({ version }) => majorOf(version) >= oldestDefault) ??
+        own
       const major = majorOf(node.version)
       if (stored[app] !== major) await writeAtomically(file, JSON.stringify({ ...stored, [app]: major }))
       return node

@@ -102,11 +102,11 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
   const headIsLive = () =>
     statusHas(`Healthy: ${inClone("git rev-parse --short=7 HEAD")} is live in production`)
 
-  /** Three visitors load the page every second. Returns their statuses, with 0 for a failed connection. */
-  async function withVisitors(action: () => Promise<unknown>) {
+  /** Three visitors load the page every second, or send `form`. Returns their statuses, with 0 for a failed connection. */
+  async function withVisitors(action: () => Promise<unknown>, form?: string) {
     const visits: Promise<number>[] = []
     const load = () =>
-      visit("https://shop.example.com/").then(
+      visit("https://shop.example.com/", form).then(
         ({ status }) => status,
         () => 0,
       )
@@ -174,11 +174,11 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
     expect((await state()).rows).toEqual([{ id: 1, item: "tea", note: null }])
   })
 
-  it("a release that fails with production's data is rolled back, and the chat is notified", async () => {
-    inClone(`sed -i 's/escaped(order.item)/escaped(order.item === "tea" ? order.note : order.item)/' server.js
-      git commit -am "Show the note" && git push`)
+  it("a release that fails only with its users' input is rolled back, and the chat is notified", async () => {
+    inClone(`sed -i 's/get("item")]/&.map(decodeURIComponent)/' server.js
+      git commit -am "Decode the item" && git push`)
     const bad = inClone("git rev-parse --short=7 HEAD")
-    await withVisitors(() => statusHas("Locked"))
+    await withVisitors(() => statusHas("Locked"), "item=100%25+tea")
     await expect.poll(() => network.messages.join("\n")).toContain(bad)
     const [revert = "", release = ""] = linesOf(unlock)
     inClone(revert)

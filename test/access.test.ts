@@ -19,6 +19,7 @@ import { analysisSettings } from "../src/testing/analysis-settings.ts"
 import { CoreWorld, papiPolicy } from "../src/testing/core-world.ts"
 import { sharedFolder } from "../src/testing/folders.ts"
 import { servedRoutes } from "../src/testing/served-routes.ts"
+import { pages } from "../web/pages.tsx"
 import { apiAlone, token } from "./support/api-alone.ts"
 
 const page = "docs/reference/access.md"
@@ -33,7 +34,7 @@ world.push("a", {
 })
 world.settle()
 const file = join(folder, "access.json")
-const { api, changed } = await apiAlone(world, { users: userDirectoryIn(file, token) })
+const { api, changed } = await apiAlone(world, { users: userDirectoryIn(file, token), pages })
 const url = await api.listen({ host: "127.0.0.1", port: 0 })
 afterAll(async () => {
   await api.close()
@@ -326,6 +327,9 @@ it("when sign-in is required, anonymous clients see nothing and users see only t
     expect([path, await read(path, papi.secret)]).toEqual([path, ofPapi])
     expect([path, await read(path, other.secret)]).toEqual([path, isOpen || isList ? "seen" : 403])
   }
+  const inBrowser = await fetch(`${url}/a/papi`, { headers: { accept: "text/html" } })
+  expect(inBrowser.status).toBe(401)
+  expect(await inBrowser.text()).toMatch(/action="\/login".*name="to" value="\/a\/papi"/s)
   const log = "/v1/logs?instance=papi-prod3-r1-1"
   expect([await read(log, papi.secret), await read(log, other.secret), await read(log)]).toEqual([
     "seen",

@@ -20,7 +20,7 @@ import { eventRoutes } from "./routes/events.ts"
 import { explorationRoutes } from "./routes/exploration.ts"
 import { formRoute } from "./routes/forms.ts"
 import { killSwitchRoutes } from "./routes/kill-switch.ts"
-import { loginRoutes } from "./routes/login.ts"
+import { loginRoutes, showLogin } from "./routes/login.ts"
 import { measurementRoute } from "./routes/measurements.ts"
 import { metricsCheckRoute } from "./routes/metrics-check.ts"
 import { mineMetricsRoute } from "./routes/mine-metrics.ts"
@@ -183,6 +183,8 @@ function problem(
   detail: string,
 ): FastifyReply {
   const reads = request.headers.accept?.includes("text/html") && !request.url.startsWith("/v1/")
+  if (reads && code === "no-token" && request.method === "GET")
+    return showLogin(parts, request, reply.code(status), request.url.split("?")[0])
   if (reads)
     return showPage(parts, request, reply.code(status), "problem", { status, detail, more: problemUrl(code) })
   const body: Problem = {

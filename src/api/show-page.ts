@@ -11,7 +11,7 @@ export function showPage<Name extends PageName>(
   name: Name,
   data: PageData[Name],
 ): FastifyReply {
-  const isSignIn = request.url.startsWith("/login")
+  const isSignIn = name === "login" || request.url.startsWith("/login")
   const { app } = (request.params ?? {}) as { readonly app?: string }
   const frame: Frame = {
     now: parts.clock.now(),

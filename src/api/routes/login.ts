@@ -1,4 +1,4 @@
-import type { FastifyInstance, FastifyReply } from "fastify"
+import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify"
 import { type SignInProvider, TooManyAttempts } from "../../ports/users.ts"
 import { cookie, sameOrigin, sameText } from "../access.ts"
 import { ApiError, type ApiParts } from "../parts.ts"
@@ -13,14 +13,9 @@ export function loginRoutes(api: FastifyInstance, parts: ApiParts): void {
       `immunity=${session}; Path=/; HttpOnly; SameSite=Strict; Max-Age=${seconds}${secure()}`,
     )
 
-  api.get<{ Querystring: { to?: string } }>("/login", async (request, reply) => {
-    const { users } = parts
-    return showPage(parts, request, reply, "login", {
-      to: local(request.query.to),
-      hasUsers: users?.known() ?? false,
-      provider: users?.provider()?.name,
-    })
-  })
+  api.get<{ Querystring: { to?: string } }>("/login", async (request, reply) =>
+    showLogin(parts, request, reply, request.query.to),
+  )
   type Given = { Body: { name?: string; password?: string; token?: string; to?: string } }
   api.post<Given>("/login", { config: { token: "none" } }, async (request, reply) => {
     sameOrigin(request)
@@ -96,3 +91,16 @@ async function ofPerson({ users }: ApiParts, name: string, password: string): Pr
 
 /** Only paths of our own are worth going to after signing in. */
 const local = (to: string | undefined): string => (to && /^\/(?!\/)[\w/.-]*$/.test(to) ? to : "/")
+
+/** `to`: the page to open after signing in. */
+export const showLogin = (
+  parts: ApiParts,
+  request: FastifyRequest,
+  reply: FastifyReply,
+  to?: string,
+): FastifyReply =>
+  showPage(parts, request, reply, "login", {
+    to: local(to),
+    hasUsers: parts.users?.known() ?? false,
+    provider: parts.users?.provider()?.name,
+  })

@@ -92,6 +92,18 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     expect(stdout).toContain("does not work yet: it runs, but nothing has created its tables")
   })
 
+  it.for([
+    ["never run", "", /does not work yet: .*nothing has created its tables.*copy: \{ bridge: true/],
+    ["run at its start", 'require("./migrations/1.js")', /This file works.*get no trial and no snapshot/s],
+  ] as const)("is reported if its migrations, which have no script, %s", async ([, atStart, report]) => {
+    const { stdout } = await init({
+      ...shop("process.env.DATABASE_URL"),
+      "server.js": server(atStart),
+      "migrations/1.js": 'require("../db.js")("create table if not exists orders ()")',
+    })
+    expect(stdout).toMatch(report)
+  })
+
   itInFullSweep("does not work with a migration that the second release would fail on", async () => {
     const files = shop("process.env.DATABASE_URL", { migrate: "node up.js" })
     const { stdout } = await init({ ...files, ...migration("create table orders ()") })

@@ -2,13 +2,17 @@
 // command runs the same migrations first, they get all three, and the start finds nothing left to do.
 import { copiedData } from "../copied-data.ts"
 import type { Plan } from "../plan.ts"
+import type { Project } from "../project.ts"
 import { worksAlike } from "./reductions.ts"
 import type { RunReport } from "./run-report.ts"
 import type { Works } from "./trial-state.ts"
 
-/** The project's migration commands, if the application created its tables without one and they can be copied. */
-export const unusedMigrations = ({ plan, tableCount }: Works): readonly string[] =>
-  tableCount && plan.release === undefined && "what" in copiedData(plan) ? (plan.otherReleases ?? []) : []
+export const hasMigrations = ({ files }: Project): boolean =>
+  files.some((path) => /(^|\/)(migrations?|migrate|alembic|drizzle)\/[^.]/i.test(path))
+
+/** Whether the application created its tables without a release command, and they can be copied. */
+export const migratesAtStart = ({ plan, tableCount }: Works): boolean =>
+  Boolean(tableCount) && plan.release === undefined && "what" in copiedData(plan)
 
 /**
  * Whether the release command of `plan` created the tables that the start had created by itself. Another tool's

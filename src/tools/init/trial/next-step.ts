@@ -1,4 +1,5 @@
 import { type Cause, diagnose } from "../../../agent/diagnosis/diagnose.ts"
+import { copiedData } from "../copied-data.ts"
 import { withoutBuiltFolders } from "../folders.ts"
 import { isImage, type Plan } from "../plan.ts"
 import { afterFailure } from "./after-failure.ts"
@@ -13,6 +14,7 @@ import {
   withUsableService,
 } from "./connections.ts"
 import { withOtherRelease } from "./corrections.ts"
+import { hasMigrations } from "./migration-at-start.ts"
 import { placeWrites } from "./place-writes.ts"
 import { failureOf, problemOf } from "./problems.ts"
 import { unfitForProduction } from "./production-mode.ts"
@@ -74,7 +76,7 @@ function afterServing(plan: Plan, site: Site | undefined, observation: RunReport
       ? { ...plan, health: site.health.path, healthHost: site.health.host ?? plan.healthHost }
       : plan
   const placed = placeWrites(withoutBuiltFolders(checked, context.files.built), writes, context.files)
-  const problem = missingPart(plan, site, observation)
+  const problem = missingPart(plan, site, observation, context)
   if (problem !== undefined) return stopped(withObservedServices(placed, observation), problem, log)
   return context.isConfined
     ? conclude(withObservedServices(placed, observation), site, observation, context)
@@ -88,7 +90,8 @@ const hasDatabase = (plan: Plan, { hasSqlite, writes }: RunReport): boolean =>
 function missingPart(
   plan: Plan,
   site: Site | undefined,
-  { tableCount, connections, writes }: RunReport,
+  { tableCount, connections, writes, hasSqlite }: RunReport,
+  { project }: Context,
 ): string | undefined {
   if (site && !site.health)
     return site.pages[0]?.status === 400
@@ -103,7 +106,11 @@ function missingPart(
   )
     return "its first page is an installer, which cannot write its settings into a read-only release. If they have a folder of their own, add it to run.data. Otherwise complete it on your own machine, and commit the settings file with variables in place of secrets and addresses"
   const database = sqlService(plan)
-  return tableCount === 0 && database && isUsed(database, connections) && !site?.isInstaller
-    ? "it runs, but nothing has created its tables. Set release in immunity.yaml to the command that does, such as the project's migrations"
+  if (tableCount !== 0 || !database || site?.isInstaller) return undefined
+  // An API may connect only for requests that the trial does not send.
+  const skipsMigrations = plan.release === undefined && !hasSqlite && hasMigrations(project)
+  const release = "what" in copiedData(plan) ? "{ run: COMMAND, copy: { bridge: true } }" : "COMMAND"
+  return isUsed(database, connections) || skipsMigrations
+    ? `it runs, but nothing has created its tables. Add the command that does, such as the project's migrations, to immunity.yaml as "release: ${release}"`
     : undefined
 }

@@ -21,7 +21,12 @@ import { connectionValues, externalUses, withoutDeclaredVariables } from "../var
 import { standInFor } from "../variables/settings.ts"
 import { sqlService } from "./connections.ts"
 import { standInsOf, tryExploration } from "./exploration.ts"
-import { migratesAlike, unprotectedMigrationNote, unusedMigrations } from "./migration-at-start.ts"
+import {
+  hasMigrations,
+  migratesAlike,
+  migratesAtStart,
+  unprotectedMigrationNote,
+} from "./migration-at-start.ts"
 import { nextStep } from "./next-step.ts"
 import { observe } from "./observe.ts"
 import type { Files } from "./place-writes.ts"
@@ -147,8 +152,9 @@ class Trial {
 
   /** Gives an image that migrates when it starts a release command that does the same. */
   async #withMigration(result: Works): Promise<Works> {
-    const commands = unusedMigrations(result)
-    if (commands.length === 0) return result
+    const commands = result.plan.otherReleases ?? []
+    if (!migratesAtStart(result) || (commands.length === 0 && !hasMigrations(this.#known.project)))
+      return result
     for (const release of this.#options.isIsolated ? commands : []) {
       const plan = attributed(result.plan, { ...result.plan, release }, "the trial run")
       const policy = this.#options.policyOf(plan)

@@ -294,7 +294,7 @@ function blockedReleaseCommand({ app, conditions }: Situation, rollout: Rollout)
   if (!cause || !releaseJob) return undefined
   return {
     sentence: `${shortCommit(rollout.release)} is waiting for a release command on server ${releaseJob.server}: ${clause(cause.message)}.`,
-    action: `Fix this problem, and the rollout continues automatically. To cancel it: immunity rollback ${app.app}#${rollout.number}`,
+    action: `The rollout continues automatically when this problem ends; if it lasts, check that server. To cancel it: immunity rollback ${app.app}#${rollout.number}`,
     explains: cause,
   }
 }

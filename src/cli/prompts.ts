@@ -1,5 +1,5 @@
 // Questions of commands that take several steps, each of which stays done if the user cancels a later one.
-import { confirm, password, select, text } from "@clack/prompts"
+import { password, select, text } from "@clack/prompts"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
 import { line, safe } from "../lib/terminal.ts"
@@ -11,8 +11,14 @@ export const askText = async (message: string): Promise<string> =>
 export const askSecret = async (message: string): Promise<string> =>
   (entered<string | undefined>(await password({ message: safe(message) })) ?? "").trim()
 
-export const askYesOrNo = async (message: string, initialValue = true): Promise<boolean> =>
-  entered<boolean>(await confirm({ message: safe(message), initialValue }))
+/** It reads a whole line. If one key decided, the Enter that follows it by habit would skip the next question. */
+export const askYesOrNo = (message: string, byDefault = true): Promise<boolean> =>
+  untilAccepted(async () => {
+    const reply = await askText(`${message} (${byDefault ? "Y/n" : "y/N"})`)
+    if (!/^(y|yes|n|no)?$/i.test(reply))
+      throw new Stop(exit.usage, `enter yes or no, not ${JSON.stringify(reply)}`)
+    return reply === "" ? byDefault : /^y/i.test(reply)
+  })
 
 /** Returns a key of `labels`. The first one is the default. */
 export async function askChoice<Key extends string>(

@@ -67,13 +67,22 @@ describe.skipIf("missing" in findNamespaces() || !existsSync("/usr/bin/script"))
     writeFileSync(values, "GREETED=first\n")
     mkdirSync(join(origin, "hooks"), { recursive: true })
     writeFileSync(hook, "#!/bin/sh\nexit 1\n", { mode: 0o755 })
-    expect(await init("--check", [[" now?", "y"]], 1)).toContain("through a pull request")
+    expect(
+      await init(
+        "--check",
+        [
+          [" now?", "sure\r"],
+          ["enter yes or no", "Yes\r"],
+        ],
+        1,
+      ),
+    ).toContain("through a pull request")
   })
 
   it("continues without replacing a stored value, and commits no secret", async () => {
     rmSync(hook)
     writeFileSync(values, "GREETED=second\n")
-    expect(await init("--check", [[" now?", "y"]])).toMatch(
+    expect(await init("--check", [[" now?", "y\r"]])).toMatch(
       /keeps its values of GREETED.*is live in production/s,
     )
     const port = /production, listen: (\d+)/.exec(readFileSync(join(clone, "immunity.yaml"), "utf8"))?.[1]

@@ -7,6 +7,7 @@ import { basename, dirname, join } from "node:path"
 import { text } from "node:stream/consumers"
 import type { TLSSocket } from "node:tls"
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
+import { canListen } from "../../src/lib/can-listen.ts"
 import { sleep, until } from "../../src/testing/wait.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { missingIn, type Step, stepsOf } from "../guide/read-page.ts"
@@ -69,7 +70,7 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
 
   const initReplies = (domain: string, needsToken = true): Reply[] => [
     ["domain", `${domain}\r`],
-    [" now?", "y"],
+    [" now?", "y\r"],
     ...(needsToken
       ? ([
           ["access token", `${network.gitea.token}\r`],
@@ -116,6 +117,7 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
   }
 
   async function signIn() {
+    expect(await canListen(7300), "port 7300 must be free for the tunnel").toBe(true)
     const env = { PATH: `${dirname(network.ssh)}:${process.env.PATH}` }
     using _ = spawn("sh", ["-c", `exec ${tunnel?.commands}`], { env })
     const apps = "http://127.0.0.1:7300/v1/apps"
@@ -139,10 +141,10 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
   it("eight commands lead to a site with HTTPS, a database, a backup and a private dashboard", async () => {
     const startedAt = performance.now()
     installed = await follow(install, [
-      ["Install the packages", "y"],
+      ["Install the packages", "y\r"],
       ["lost server", "\r"],
       ["email address", "ops@example.com\r"],
-      ["Accept the terms", "y"],
+      ["Accept the terms", "y\r"],
       ["backups go", "s3:s3.example.com/backups/shop\r"],
       ["access key ID", `${network.bucket.env?.AWS_ACCESS_KEY_ID}\r`],
       ["secret key", `${network.bucket.env?.AWS_SECRET_ACCESS_KEY}\r`],
@@ -220,8 +222,9 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
     await boot("next")
     writeFileSync(join(machine.root, "root/recovery-key"), installed.match(/^export .*/gm)?.join("\n") ?? "")
     await follow(install && { ...install, printed: [] }, [
-      ["Install the packages", "y"],
-      ["lost server", "/root/recovery-key\r"],
+      ["Install the packages", "y\r"],
+      ["lost server", "yes\r"],
+      ["recovery key", "/root/recovery-key\r"],
     ])
     expect(await until("the site", state, longWait, currentStatus)).toEqual(before)
     await storeServes()

@@ -10,7 +10,7 @@ import { errorText } from "../../../lib/error-text.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 import { line } from "../../../lib/terminal.ts"
 import { acceptsConnections } from "../../../services/probe.ts"
-import { askText } from "../../prompts.ts"
+import { askText, askYesOrNo, untilAccepted } from "../../prompts.ts"
 import { askForEssentials } from "./essentials.ts"
 import { locationProblem } from "./hidden-paths.ts"
 import { missingPrograms, offerPrograms } from "./programs.ts"
@@ -63,8 +63,8 @@ export async function installWithQuestions(): Promise<void> {
 
 async function offerRecovery(dir: string): Promise<"none" | "restored" | "needs-options"> {
   if (existsSync(foldersIn(dir).store) && !existsSync(pendingRestoreIn(dir))) return "none"
-  const key = await askText("Does this replace a lost server? The file with its recovery key (empty: no)")
-  if (!key) return "none"
+  if (!(await askYesOrNo("Does this replace a lost server?", false))) return "none"
+  const key = await untilAccepted(askForKeyFile)
   const rebuilt = await recover({ dir, key }).catch((error: unknown) => {
     throw new Stop(
       error instanceof Stop ? error.code : exit.broken,
@@ -74,6 +74,17 @@ async function offerRecovery(dir: string): Promise<"none" | "restored" | "needs-
   if (!rebuilt || isOrdinaryServer(rebuilt)) return "restored"
   printNextStep(rebuilt, dir)
   return "needs-options"
+}
+
+async function askForKeyFile(): Promise<string> {
+  const file = await askText("The file with its recovery key, such as /root/recovery-key")
+  // The input is not repeated, because it may be the key itself.
+  if (!existsSync(file))
+    throw new Stop(
+      exit.usage,
+      "there is no such file; save the key on this server, and enter the file's path",
+    )
+  return file
 }
 
 const areWebPortsFree = async (): Promise<boolean> =>

@@ -8,6 +8,7 @@ import { text } from "node:stream/consumers"
 import type { TLSSocket } from "node:tls"
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
 import { canListen } from "../../src/lib/can-listen.ts"
+import { exit } from "../../src/lib/exit.ts"
 import { sleep, until } from "../../src/testing/wait.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { missingIn, type Step, stepsOf } from "../guide/read-page.ts"
@@ -198,6 +199,13 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
     await follow(api, initReplies(""))
     await follow(web, initReplies("store.example.com", false))
     await storeServes()
+  })
+
+  it("init does not deploy an application whose domain another one has", async () => {
+    await network.onServer("git clone -q store copy && rm copy/api/immunity.yaml")
+    using terminal = openTerminal([network.ssh, "-tt", "root@shop.example.com"])
+    const init = "cd copy/api && immunity init --app copy --host shop.example.com --no-explore"
+    expect(await terminal.type(init, [], exit.refused)).toContain("belongs to the application shop")
   })
 
   it("the application moves to another branch", async () => {

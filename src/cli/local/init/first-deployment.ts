@@ -53,6 +53,7 @@ export async function offerDeployment(deployment: Deployment): Promise<void> {
     : undefined
   if (known?.regions.at(-1)?.serving)
     return line(`This server already deploys ${known.app} from ${known.source}, so nothing was added.`)
+  for (const other of apps) if (other !== policy.app) await refuseHostsOf(other, policy)
   const printSteps = (): void => void process.stdout.write(`${safe(deployment.manualSteps)}\n`)
   if (deployment.needsSecondDatabase) return printSteps()
   const replaced = (policy.run.services ?? [])
@@ -85,6 +86,18 @@ export async function offerDeployment(deployment: Deployment): Promise<void> {
     throw new Stop(error instanceof Stop ? error.code : exit.broken, `${errorText(error)}\n${again}`)
   })
   await follow(policy, commit, deployment)
+}
+
+/** A first release whose domain is taken would wait until it is free. */
+async function refuseHostsOf(other: string, policy: Policy): Promise<void> {
+  const { regions } = await client({}).get<AppView>(`/v1/apps/${other}`)
+  const wanted = policy.regions.flatMap(({ hosts = [] }) => hosts)
+  const taken = regions.flatMap(({ hosts = [] }) => hosts).find((host) => wanted.includes(host))
+  if (taken !== undefined)
+    throw new Stop(
+      exit.refused,
+      `${taken} belongs to the application ${other}, so nothing was deployed. Change host in immunity.yaml, or remove it from the file of ${other} and wait until that commit is live. ${again}`,
+    )
 }
 
 /** The push starts the first release, so it comes last. Returns its commit. */

@@ -39,7 +39,7 @@ import { alphaOfRollout, spend } from "./model/false-alarms.ts"
 import type { RolloutNumber } from "./model/ids.ts"
 import type { Instant } from "./model/time.ts"
 import { unreachable } from "./model/unreachable.ts"
-import { alertsAfter } from "./state/alerts.ts"
+import { alertsAfter, isDown } from "./state/alerts.ts"
 import type { Application, Region } from "./state/application.ts"
 import type { Recorded } from "./state/events.ts"
 import { runningIn } from "./state/places.ts"
@@ -212,7 +212,11 @@ function happened(app: Application, recorded: Recorded): Application {
       return { ...app, locks: app.locks.filter((lock) => lock.id !== event.lock) }
     case "alert-raised":
     case "alert-ended":
-      return { ...app, alerts: alertsAfter(app.alerts ?? [], event) }
+      return {
+        ...app,
+        alerts: alertsAfter(app.alerts ?? [], event),
+        ...(event.type === "alert-ended" && isDown(event.alert) && { outageEndedAt: at }),
+      }
     case "incident-reported":
       return app
     case "automation-changed": {

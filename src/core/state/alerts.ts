@@ -18,6 +18,8 @@ export type AlertEvent =
 
 export type AlertChange = { readonly event: AlertEvent; readonly because: string }
 
+export const isDown = ({ state }: Alert): boolean => state === "Down"
+
 export function alertsAfter(open: readonly Alert[], { type, alert }: AlertEvent): readonly Alert[] {
   const others = open.filter(({ subject }) => subject !== alert.subject)
   return type === "alert-raised" ? [...others, alert] : others

@@ -85,6 +85,8 @@ export type Application = {
   /** The latest hundred, oldest first. */
   readonly closures?: readonly Closure[] | undefined
   readonly alerts?: readonly Alert[] | undefined
+  /** When the latest alert about the state `Down` ended. */
+  readonly outageEndedAt?: Instant | undefined
   /** The search for a commit at fault, while it lasts. */
   readonly bisection?: Bisection | undefined
   /** The latest run of each hook, per commit and rollout. */

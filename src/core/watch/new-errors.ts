@@ -4,6 +4,7 @@ import type { RolloutNumber } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import type { ErrorWatch, NewError } from "../model/usage.ts"
 import { acceptedChanges } from "../releases/intended-changes.ts"
+import { isDown } from "../state/alerts.ts"
 import type { Application, Region } from "../state/application.ts"
 import { stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -33,19 +34,21 @@ export function errorWatchIn(app: Application, region: Region, now: Instant): Er
   if (rollout?.from === undefined || rollout.purpose !== "deploy" || !recordsErrors(rollout)) return undefined
   if (app.removed || region.maintenance || region.restore || now >= (verifiedUntil(rollout) ?? now))
     return undefined
-  const { number, from, suspicion, announcedErrors = [], recoveredAt = 0, clearedAt = 0 } = rollout
+  const { number, from, announcedErrors = [], recoveredAt = 0, clearedAt = 0 } = rollout
   return {
     rollout: number,
     previous: from,
     accept: acceptedChanges(app, rollout),
     announcements: announcedErrors.map((errors) => errors.map(({ signature }) => signature)),
-    incident:
-      suspicion && isAboutFailures(suspicion.symptom)
-        ? suspicion.step === "reported"
-          ? "reported"
-          : "experiment"
-        : undefined,
-    recoveredAt,
+    incident: incidentOf(app, rollout),
+    recoveredAt: Math.max(recoveredAt, app.outageEndedAt ?? 0),
     clearedAt,
   }
+}
+
+/** During another rollout, the live release gets no suspicion, so only the alert shows an outage. */
+function incidentOf({ alerts }: Application, { suspicion }: Rollout): ErrorWatch["incident"] {
+  if (alerts?.some(isDown)) return "reported"
+  if (!suspicion || !isAboutFailures(suspicion.symptom)) return undefined
+  return suspicion.step === "reported" ? "reported" : "experiment"
 }

@@ -199,6 +199,25 @@ describe("nothing is announced", () => {
     expect(service.story).toEqual([])
   })
 
+  it("for crashes during an announced outage, unless they continue after it", () => {
+    const service = afterQuietRelease()
+    const alert = { subject: "outage", state: "Down", topic: "halt", since: 0 } as const
+    const announce = (type: "alert-raised" | "alert-ended") =>
+      service.world.dispatch(
+        { type: "status-changed", changes: [{ event: { type, alert }, because: "" }] },
+        "immunity",
+      )
+    crash(service)
+    announce("alert-raised")
+    service.wait(3 * minute)
+    announce("alert-ended")
+    service.wait(3 * minute)
+    expect([service.status, service.story]).toEqual([expect.stringMatching(/^Live/), []])
+    crash(service)
+    service.wait(2 * minute)
+    expect(service.story).toEqual(["announced"])
+  })
+
   it("during or after an outage that both releases share", () => {
     const service = afterQuietRelease()
     service.respond = () => ({ states: ["status:500"], logs: "OperationalError: the server is gone" })

@@ -97,12 +97,13 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
 
   const state = async () => JSON.parse((await visit("https://shop.example.com/state")).body)
   const currentStatus = () => network.onServer("immunity status shop")
-  async function statusHas(wanted: string) {
-    const check = () => sleep(3_000).then(async () => (await currentStatus()).includes(wanted))
-    await until(wanted, check, longWait, currentStatus)
+  async function statusHas(wanted: RegExp) {
+    const check = () => sleep(3_000).then(async () => wanted.test(await currentStatus()))
+    await until(wanted.source, check, longWait, currentStatus)
   }
+  /** The state is `Live` until each usual endpoint has been used again. */
   const headIsLive = () =>
-    statusHas(`Healthy: ${inClone("git rev-parse --short=7 HEAD")} is live in production`)
+    statusHas(new RegExp(`(Healthy|Live): ${inClone("git rev-parse --short=7 HEAD")} is live in production`))
 
   /** Three visitors load the page every second, or send `form`. Returns their statuses, with 0 for a failed connection. */
   async function withVisitors(action: () => Promise<unknown>, form?: string) {
@@ -181,7 +182,7 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
     inClone(`sed -i 's/get("item")]/&.map(decodeURIComponent)/' server.js
       git commit -am "Decode the item" && git push`)
     const bad = inClone("git rev-parse --short=7 HEAD")
-    await withVisitors(() => statusHas("Locked"), "item=100%25+tea")
+    await withVisitors(() => statusHas(/Locked/), "item=100%25+tea")
     await expect.poll(() => network.messages.join("\n")).toContain(bad)
     const [revert = "", release = ""] = linesOf(unlock)
     inClone(revert)

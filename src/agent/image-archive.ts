@@ -1,6 +1,8 @@
 import { spawn } from "node:child_process"
 import { createHash } from "node:crypto"
+import { posix } from "node:path"
 import { Readable } from "node:stream"
+import { text as textOf } from "node:stream/consumers"
 import { pipeline } from "node:stream/promises"
 import { createGunzip } from "node:zlib"
 import type { Digest } from "../core/model/ids.ts"
@@ -35,7 +37,8 @@ export async function verifyImageArchive(
   const { config, rootfs } = JSON.parse(configuration.toString("utf8")) as Configuration
   if (rootfs.diff_ids.length !== image.Layers.length)
     throw new Error(`${digest} has ${rootfs.diff_ids.length} layers; ${image.Layers.length} were received`)
-  for (const [at, layer] of image.Layers.entries()) {
+  for (const [at, name] of image.Layers.entries()) {
+    const layer = await followLink(file, name)
     const sum = await sumOf(entry(file, layer))
     if (sum === rootfs.diff_ids[at]) continue
     // A layer's name is the hash of its unpacked content, but some engines compress layers on export.
@@ -63,6 +66,12 @@ async function references(file: string, digest: string, configuration: string, d
   return false
 }
 
+/** Before version 25, Docker stores a layer that an image has twice as a symbolic link to the first copy. */
+async function followLink(file: string, name: string): Promise<string> {
+  const target = /^l.* -> (\.\.\/\S+)\n$/.exec(await textOf(entry(file, name, "listing")))?.[1]
+  return target === undefined ? name : posix.join(posix.dirname(name), target)
+}
+
 async function whole(file: string, name: string): Promise<Buffer> {
   const chunks: Buffer[] = []
   let bytes = 0
@@ -88,10 +97,16 @@ async function sumOf(content: AsyncIterable<Buffer>): Promise<string> {
 }
 
 /** Streams one entry of a tar without writing it to disk. */
-async function* entry(file: string, name: string): AsyncGenerator<Buffer> {
+async function* entry(
+  file: string,
+  name: string,
+  part: "content" | "listing" = "content",
+): AsyncGenerator<Buffer> {
   if (!/^[\w][\w./-]{0,300}$/.test(name))
     throw new Error(`the image archive contains the invalid path ${JSON.stringify(name)}`)
-  const tar = spawn("tar", ["-x", "-O", "-f", file, "--", name], { stdio: ["ignore", "pipe", "pipe"] })
+  const tar = spawn("tar", [part === "content" ? "-xO" : "-tv", "-f", file, "--", name], {
+    stdio: ["ignore", "pipe", "pipe"],
+  })
   let output = ""
   tar.stderr.on("data", (chunk: Buffer) => {
     output = (output + chunk.toString()).slice(-300)

@@ -226,7 +226,7 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
 
   it("a new server recovers from the key alone, and deploys the next push", async () => {
     const before = await state()
-    await network.onServer("immunity backup now")
+    await network.onServer("immunity backup now --verify")
     await machine[Symbol.asyncDispose]()
     await boot("next")
     writeFileSync(join(machine.root, "root/recovery-key"), installed.match(/^export .*/gm)?.join("\n") ?? "")

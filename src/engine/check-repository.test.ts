@@ -1,4 +1,4 @@
-import { expect, it } from "vitest"
+import { expect, it, onTestFinished, vi } from "vitest"
 import type { CommitSource } from "../ports/source.ts"
 import { papiPolicy } from "../testing/core-world.ts"
 import { checkRepository } from "./check-repository.ts"
@@ -7,7 +7,7 @@ import type { Dependencies } from "./dependencies.ts"
 const from = { url: "/srv/git/papi.git", branch: "main" }
 
 /** The result for a repository whose newest immunity.yaml is read as `read`, or where git fails. */
-const check = (read: ReturnType<Dependencies["readPolicy"]> | Error) => {
+const check = (read: ReturnType<Dependencies["readPolicy"]> | Error, overrides = {}) => {
   const source: CommitSource = {
     head: async () => {
       if (read instanceof Error) throw read
@@ -17,13 +17,13 @@ const check = (read: ReturnType<Dependencies["readPolicy"]> | Error) => {
     missing: async () => [],
     defaultBranch: async () => "main",
     archive: () => Promise.reject(new Error("nobody asks for it")),
+    ...overrides,
   }
   const readPolicy: Dependencies["readPolicy"] = () => {
     if (read instanceof Error) throw read
     return read
   }
   const policies = { get: async () => undefined, set: async () => undefined }
-  const _clock = { now: () => 0, mono: () => 0, sleep: async () => undefined }
   return checkRepository({ source, readPolicy, policies, namesOf: (app) => [app] }, "papi", from)
 }
 
@@ -42,5 +42,16 @@ it("adding a repository reports its application name, configuration errors or re
     kind: "not-yet",
     cause: "unreadable",
     because: "the repository could not be read: /srv/git/papi.git has no branch main",
+  })
+})
+
+it("does not call a repository unreadable because fetching it is slow", async () => {
+  const timeout = vi.spyOn(AbortSignal, "timeout").mockReturnValue(AbortSignal.abort())
+  onTestFinished(() => timeout.mockRestore())
+  const commits = () => Promise.reject(new Error("git fetch was killed"))
+  expect(await check({ policy: papiPolicy() }, { commits })).toEqual({
+    kind: "not-yet",
+    cause: "not-fetched",
+    because: "fetching its commits takes longer than 10s, and continues in the background",
   })
 })

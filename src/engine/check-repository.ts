@@ -1,3 +1,4 @@
+import { formatDuration } from "../core/model/durations.ts"
 import type { AppName, CommitId } from "../core/model/ids.ts"
 import type { Policy } from "../core/model/policy.ts"
 import type { Duration } from "../core/model/time.ts"
@@ -48,6 +49,10 @@ export async function checkRepository(
       ? { kind: "not-yet", cause: "no-file", because: read.problems.join("; ") }
       : { kind: "not-yet", cause: "invalid", because: `its newest commit was rejected: ${read.problems[0]}` }
   } catch (error) {
+    if (signal.aborted && head !== undefined) {
+      const because = `fetching its commits takes longer than ${formatDuration(checkTimeout)}, and continues in the background`
+      return { kind: "not-yet", cause: "not-fetched", because }
+    }
     return {
       kind: "not-yet",
       cause: head === undefined ? "unreadable" : "not-fetched",

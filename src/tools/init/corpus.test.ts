@@ -131,3 +131,27 @@ it.for([
   expect(await hasNote('LOGGING = {"handlers": {"out": {"class": "logging.StreamHandler"}}}')).toBe(false)
   expect(await hasNote("import logging; logging.basicConfig()")).toBe(false)
 })
+
+it.for([
+  ["its requirements", { "requirements.txt": "django\ngunicorn==23\n" }, "*"],
+  ["its Dockerfile", { Dockerfile: "FROM python\nCOPY . .\nRUN pip install gunicorn\nCMD ./start" }, "*"],
+  ["nothing", {}, undefined],
+  [
+    "a Dockerfile with its own setting",
+    { Dockerfile: "FROM python\nCOPY . .\nENV FORWARDED_ALLOW_IPS=10.0.0.1\nCMD gunicorn shop.wsgi" },
+    undefined,
+  ],
+  [
+    "a Compose file with its own setting",
+    {
+      "compose.yaml":
+        "services: { web: { build: ., ports: [80], command: gunicorn shop.wsgi, environment: [FORWARDED_ALLOW_IPS=10.0.0.1] } }",
+    },
+    "10.0.0.1",
+  ],
+] as const)("chooses whom an image trusts about HTTPS if %s names gunicorn", async ([, files, expected]) => {
+  const project = projectOf({ Dockerfile: "FROM python\nCOPY . .\nCMD ./start", start: "", ...files })
+  const plan = await planOf(project, { ask: new Questions({}, false).ask, names: [], hasEngine: true })
+  expect(plan?.start).toMatchObject({ dockerfile: "Dockerfile" })
+  expect(plan?.env.FORWARDED_ALLOW_IPS).toBe(expected)
+})

@@ -10,6 +10,7 @@ import { parseProcfile } from "./procfile.ts"
 import { programOf } from "./programs.ts"
 import { below, type Project } from "./project.ts"
 import { pythonProject } from "./python-project.ts"
+import { withTrustInRouter } from "./python-servers.ts"
 import { healthPath } from "./routes.ts"
 import { sourceOf } from "./source.ts"
 import { attributed } from "./sources.ts"
@@ -95,7 +96,12 @@ function detect(project: Project, start: string | undefined, web: string | undef
   if (!plan) return undefined
   const from = start === undefined ? web && "Procfile" : "--start"
   const named = from ? { ...plan, sources: { ...plan.sources, start: from } } : plan
-  return withProcfile(project, typeof plan.start === "string" ? withUploadFolders(named, project) : named)
+  return withProcfile(
+    project,
+    typeof plan.start === "string"
+      ? withTrustInRouter(project, withUploadFolders(named, project), plan.start)
+      : named,
+  )
 }
 
 export function withProcfile(project: Project, plan: Plan): Plan {

@@ -6,16 +6,18 @@ import type { Dockerfile } from "./dockerfiles.ts"
 import { uploads, withUploadFolders } from "./folders.ts"
 import { inSubfolder, type Plan, type Step, union } from "./plan.ts"
 import { below, type Project } from "./project.ts"
+import { withTrustInRouter } from "./python-servers.ts"
 import { pathText } from "./shell-text.ts"
 import { attributed } from "./sources.ts"
 import { envFile } from "./variables/catalog.ts"
 
 const copiedDockerfile = "Dockerfile.immunity"
 
-/** The plan that builds a Dockerfile and runs the image as it says. */
-export function imagePlan(project: Project, dockerfile: Dockerfile): Plan {
+/** The plan that builds a Dockerfile and runs the image as it says. `command`: the one that a Compose file gives it. */
+export function imagePlan(project: Project, dockerfile: Dockerfile, command: readonly string[] = []): Plan {
   const { path, context, target, missing } = dockerfile
-  const guess = guessFor(below(project, context))
+  const own = below(project, context)
+  const guess = guessFor(own)
   const folder = context === "." ? undefined : context
   const isInside = folder === undefined || isWithin(path, [context])
   // Variables replace a settings file that git ignores. Anything else that is missing is a result of the project's build.
@@ -25,7 +27,7 @@ export function imagePlan(project: Project, dockerfile: Dockerfile): Plan {
     ...(isInside ? [] : [{ run: `cp ${pathText(path)} ${pathText(`${context}/${copiedDockerfile}`)}` }]),
     ...settings.map((file) => ({ run: `touch ${pathText(posix.join(context, file))}` })),
   ]
-  return {
+  const plan: Plan = {
     by: path,
     start: { dockerfile: isInside ? posix.relative(context, path) : copiedDockerfile, context, target },
     env: {},
@@ -35,8 +37,9 @@ export function imagePlan(project: Project, dockerfile: Dockerfile): Plan {
     health: undefined,
     // These are guesses from its source, so the trial takes one only if it is shown to work in the image.
     otherReleases: union(guess?.release === undefined ? [] : [guess.release], guess?.otherReleases),
-    notes: notesOnDjangoLogging(below(project, context)),
+    notes: notesOnDjangoLogging(own),
   }
+  return withTrustInRouter(own, plan, [project.read(path), ...command].join("\n"))
 }
 
 /** Adds the folders that the Dockerfile or git reserves for users' files, unless a volume keeps one of that name. */

@@ -280,12 +280,6 @@ export const others: readonly Stack[] = [
     prefers: /^(\w+\/)*(main|asgi|app)\.py\n/,
     packages: "python",
     start: (marker) => `python3 -m uvicorn ${moduleOf(marker)}:${marker.name} --host ${host} --port $PORT`,
-    // With *, uvicorn takes the first address of X-Forwarded-For, which the client wrote. gunicorn reads the
-    // variable without the prefix too, and its older versions reject ranges.
-    env: {
-      UVICORN_FORWARDED_ALLOW_IPS: "127.0.0.1,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,fc00::/7",
-    },
-    readsForwardedFor: true,
   },
   {
     name: "Flask",
@@ -295,7 +289,6 @@ export const others: readonly Stack[] = [
     packages: "python",
     start: (marker) =>
       `python3 -m gunicorn '${moduleOf(marker).replace(/\.__init__$/, "")}:${marker.name.replace(/^create_app$/, "$&()")}' --threads 8 --bind ${host}:$PORT`,
-    env: { FORWARDED_ALLOW_IPS: "*" },
     notes: [
       {
         unless: /ProxyFix/,

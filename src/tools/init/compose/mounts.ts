@@ -13,8 +13,10 @@ import { pathText } from "../shell-text.ts"
 import { isSource } from "../source.ts"
 import { databaseName } from "../trial/run-report.ts"
 import { envFile } from "../variables/catalog.ts"
+import { kindOfImage } from "./known-images.ts"
 import { withLeftOut } from "./left-out.ts"
 import type { ComposeService, Mount } from "./model.ts"
+import { imageOfService } from "./servers.ts"
 
 /** `copied`: committed files, which become part of the image. `seeded`: they are the first content of a data folder. */
 type Placement =
@@ -64,6 +66,24 @@ export function withMounts(
         : [],
     ),
   )
+}
+
+/** Warns of the folders that `web` shares with a proxy among the `absent` services, which usually serves them. */
+export function withProxiedFiles(
+  plan: Plan,
+  web: ComposeService,
+  absent: readonly ComposeService[],
+  project: Project,
+): Plan {
+  const notes = absent.flatMap((proxy) => {
+    const folders = web.mounts
+      .filter(({ source }) => source !== undefined && proxy.mounts.some((own) => own.source === source))
+      .map(({ target }) => target)
+    return folders.length > 0 && kindOfImage(imageOfService(project, proxy)) === "proxy"
+      ? `${proxy.name} reads ${folders.join(" and ")}, but Immunity's router serves no files from there. Unless the application serves them itself, requests for such files, like styles and uploads, will return 404. See docs/start/compose.md#files-that-a-proxy-served`
+      : []
+  })
+  return { ...plan, notes: [...plan.notes, ...notes] }
 }
 
 function placementOf(project: Project, dockerfile: Dockerfile, mount: Mount): Placement {

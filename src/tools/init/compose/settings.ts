@@ -58,7 +58,7 @@ export function withSettings(plan: Plan, { web, dockerfile, values, catalog, abs
   )
   const configured: Plan = {
     ...plan,
-    env: { ...(port && { PORT: port }), ...run.env },
+    env: { ...(port && { PORT: port }), ...plan.env, ...run.env },
     buildEnv: build.env,
     sources: { ...plan.sources, ...prefixed("env", run.sources), ...prefixed("buildEnv", build.sources) },
     variables: Object.keys(run.examples),

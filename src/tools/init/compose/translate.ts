@@ -14,7 +14,7 @@ import { withServers } from "./dependencies.ts"
 import { leftOutAtTop, leftOutKeys, withLeftOut } from "./left-out.ts"
 import { hostsOf } from "./links.ts"
 import { type Compose, textsOf } from "./model.ts"
-import { withMounts } from "./mounts.ts"
+import { withMounts, withProxiedFiles } from "./mounts.ts"
 import { withSettings } from "./settings.ts"
 
 /** Undefined if no service has the repository's code. */
@@ -28,12 +28,8 @@ export async function translate(
   if (!release) return undefined
   const { web, dockerfile, siblings } = release
   const by = compose.files.join(" and ")
-  const base = {
-    ...imagePlan(project, dockerfile),
-    by,
-    sources: { start: `${web.name} in ${by}` },
-    services: [],
-  }
+  const image = imagePlan(project, dockerfile, web.command)
+  const base = { ...image, by, sources: { ...image.sources, start: `${web.name} in ${by}` }, services: [] }
   const catalog = catalogOf(scopeOf(project, base), { examples: textsOf(web.environment) })
   const others = compose.services.filter((service) => service !== web && !siblings.includes(service))
   const { plan: commanded, running } = withCommands(base, release)
@@ -50,7 +46,8 @@ export async function translate(
     absent: absent.flatMap(hostsOf),
   })
   const used = [...running, ...others.filter((service) => !absent.includes(service))]
-  const plan = withLeftOut(withMounts(configured, project, dockerfile, running), [
+  const mounted = withProxiedFiles(withMounts(configured, project, dockerfile, running), web, absent, project)
+  const plan = withLeftOut(mounted, [
     ...used.flatMap((service) => leftOutKeys(service, service === web)),
     ...leftOutAtTop(compose),
   ])

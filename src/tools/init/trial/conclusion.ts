@@ -1,6 +1,8 @@
 import { causesIn, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf } from "../../../agent/diagnosis/remedy.ts"
 import { isImage, type Plan } from "../plan.ts"
+import { variableNamed } from "../variables/catalog.ts"
+import { kindOf } from "../variables/settings.ts"
 import { singleWriterFile } from "./place-writes.ts"
 import { failureOf } from "./problems.ts"
 import { type Coexistence, isBroken, type RunReport, type Site } from "./run-report.ts"
@@ -11,7 +13,7 @@ export function conclude(
   plan: Plan,
   site: Site | undefined,
   { coexistence, log, pagesLog = "", connections, tableCount }: RunReport,
-  { app }: Context,
+  { app, catalog }: Context,
 ): Step {
   const { restartFailed, repeatFailed, workerFailed, sharedFiles: [shared] = [] } = coexistence ?? {}
   if (repeatFailed !== undefined) {
@@ -31,6 +33,7 @@ export function conclude(
   const refused = causesIn(log).find(({ cause }) => cause?.kind === "read-only")
   const broken = site?.otherPages.find(isBroken)
   const reason = diagnose(pagesLog)
+  const hostsVariable = plan.variables?.find((name) => kindOf(variableNamed(catalog, name)) === "hosts")
   const notes = [
     broken &&
       `${failureOf(broken)} in the trial, which has no network and no sign-in${reason?.isError ? `: ${reason.line}` : ""}`,
@@ -46,7 +49,8 @@ export function conclude(
       "it redirects to HTTPS; give the production region a host, so that it gets a certificate",
     site?.listensEverywhere &&
       "it listens on all interfaces, so clients can bypass the router; make it listen on $HOST or else 127.0.0.1, or allow only the router's ports in your firewall",
-    site?.rejectsOtherHosts && "it rejects unknown host names; add yours to those that it allows",
+    site?.rejectsOtherHosts &&
+      `it rejects unknown host names, so each of its domains must be in ${hostsVariable ?? "its list of allowed hosts"}`,
     missing &&
       `its first page refers to ${missing.path}, which returns 404; check that the build creates static files and that the application serves them`,
     site?.development &&

@@ -254,6 +254,21 @@ describe.each(queuedChecks)("the $title", (check) => {
     expect(run.account().unchecked.flatMap(({ names }) => names)).toContain(check.name)
   })
 
+  it("still stops a release after the only server was briefly unreachable", () => {
+    const { world, settle, end, live, rollout } = checking({
+      regions: [regionOf("prod", { production: true, servers: ["local"] })],
+    })
+    world.silent.set("local", 30_000)
+    world.turn(30_000)
+    settle()
+    expect(world.state.left?.local?.lost).toBeDefined()
+    world.silent.delete("local")
+    world.turn(1_000)
+    settle()
+    end(example.outcome([finding]))
+    expect([live(), rollout().phase]).toMatchObject(["a1", { halt: { check: check.name } }])
+  })
+
   it("keeps its halt if its server is lost", () => {
     const run = halted()
     loseServer(run)

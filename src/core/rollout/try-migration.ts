@@ -112,7 +112,9 @@ const serverFor = (app: Application, rollout: Rollout): string | undefined =>
 
 function reasonToAbandon({ state, at }: Draft, rollout: Rollout, job: DataJob): string | undefined {
   if (isWaived(state, rollout)) return `"${untriedEntry}" was accepted`
-  if (isLost(state, job.server)) return `server ${job.server} is unreachable`
+  // Without another server, the rollout must wait anyway. A busy server is often back within seconds.
+  if (isLost(state, job.server) && serverFor(state, rollout) !== undefined)
+    return `server ${job.server} is unreachable`
   return at >= job.deadline ? "the copy did not finish in time" : undefined
 }
 

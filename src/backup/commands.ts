@@ -28,6 +28,7 @@ import {
   readSettings,
   writeSettings,
 } from "./settings.ts"
+import { takeTurn } from "./turn.ts"
 
 export type BackupOptions = Where &
   Partial<Readonly<Record<"every" | "verifyEvery" | "keep" | "sshKey" | "key", string>>> & {
@@ -163,6 +164,11 @@ export async function verifyNow({ dir }: Where): Promise<void> {
 
 async function perform(dir: string, work: BackupWork, failure: string): ReturnType<typeof configured> {
   const server = await configured(dir)
+  // The work takes its own turn, in a process that cannot print.
+  const endTurn = await takeTurn(server.agent, () =>
+    line("Waiting for another backup or test restore to end. It continues if you press Ctrl-C."),
+  )
+  endTurn()
   const gaps = await runWork(server.agent, work, "now", new AbortController().signal)
   if (gaps.length > 0) throw new Stop(exit.broken, `${failure}:\n${describeGaps(gaps)}`)
   return server

@@ -1,7 +1,6 @@
 // Takes or verifies a backup, one at a time on a server, and records the result for the status.
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { setTimeout } from "node:timers/promises"
 import {
   type BackupGap,
   type BackupHistory,
@@ -19,12 +18,11 @@ import { discard } from "../lib/file-trees.ts"
 import { throwawayFolder } from "../preflight/throwaway/folder.ts"
 import type { ServiceServer } from "../services/records.ts"
 import { deleteFolder } from "../services/storage.ts"
-import { StoreInUse } from "../store/errors.ts"
-import { lockStore } from "../store/single-writer.ts"
 import { rebuild } from "./rebuild.ts"
 import { Restic } from "./restic.ts"
 import { backupFolder, readCompute, readHistory, readSettings, writeHistory } from "./settings.ts"
 import { type BackupServer, takeBackup } from "./take.ts"
+import { takeTurn } from "./turn.ts"
 
 type Result = BackupHistory & { readonly gaps: readonly BackupGap[] }
 
@@ -113,15 +111,6 @@ async function verify(server: BackupServer, history: BackupHistory): Promise<Res
 /** Such a folder has read-only artifacts, and may have the files of containers. */
 export const removeRebuilt = (server: ServiceServer, folder: string): Promise<void> =>
   discard(folder).catch(() => deleteFolder(server, folder))
-
-async function takeTurn(agentDir: string): Promise<() => void> {
-  for (; ; await setTimeout(500))
-    try {
-      return lockStore(join(backupFolder(agentDir), "work")).release
-    } catch (error) {
-      if (!(error instanceof StoreInUse)) throw error
-    }
-}
 
 async function engineOf(agentDir: string): Promise<string | undefined> {
   const compute = await readCompute(agentDir)

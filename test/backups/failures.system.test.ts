@@ -1,10 +1,13 @@
 import { execFileSync } from "node:child_process"
 import { randomBytes } from "node:crypto"
+import { once } from "node:events"
 import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
+import { takeTurn } from "../../src/backup/turn.ts"
 import type { StoredBackup } from "../../src/core/model/backups.ts"
+import { foldersIn } from "../../src/installation/folders.ts"
 import { exit } from "../../src/lib/exit.ts"
 import { slowMinute } from "../../src/testing/wait.ts"
 import { canTestBackups, newerPrograms, sftpServer } from "./destinations.ts"
@@ -34,6 +37,14 @@ describe.skipIf(!canTestBackups)("a backup", { timeout }, () => {
     expect(await site.backupBecomes("unverified")).toContain("it has not been restored yet")
   }, timeout)
   afterAll(() => cleanup.disposeAsync(), timeout)
+
+  it("says that it waits for other work, and is taken afterwards", async () => {
+    const endTurn = await takeTurn(foldersIn(site.dir).agent)
+    const { child, ended } = site.start(["backup", "now"])
+    const [first] = await once(child.stdout ?? child, "data").finally(endTurn)
+    expect(first).toContain("Waiting for another backup")
+    expect((await ended).stdout).toContain("Saved a complete backup")
+  })
 
   it("keeps its destination when a new one is invalid", async () => {
     const key = await site.run("backup", "key")

@@ -6,6 +6,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { type IncomingMessage, request as plainRequest, type ServerResponse } from "node:http"
 import { createServer, request as secureRequest } from "node:https"
 import { join } from "node:path"
+import { pipeline } from "node:stream"
 import { text } from "node:stream/consumers"
 import { promisify } from "node:util"
 import { pebble } from "../../src/router/acme/pebble.fixture.ts"
@@ -79,7 +80,7 @@ const forwardTo =
       headers: { ...request.headers, ...more },
     }
     const forwarded = send(origin, { ...options, rejectUnauthorized: false, agent: false }, (reply) =>
-      reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers)),
+      pipeline(reply, response.writeHead(reply.statusCode ?? 502, reply.headers), () => undefined),
     )
     request.pipe(forwarded).on("error", () => response.destroy())
   }

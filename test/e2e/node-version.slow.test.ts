@@ -40,16 +40,16 @@ const serves = (version: string) =>
 it(
   "builds, tests and runs each release on its own Node, and a rollback returns to the previous one",
   async () => {
-    vi.stubEnv("PATH", `${install("19.1.0")}:${install("21.2.0")}:${process.env.PATH}`)
+    vi.stubEnv("PATH", `${install("21.1.0")}:${install("23.2.0")}:${process.env.PATH}`)
     cluster.serve()
     cluster.commit("Use the server's Node", "none", { "server.js": server, "package.json": "{}" })
     await cluster.add()
-    await serves("19.1.0")
-    cluster.commit("Move to Node 21", "none", { ".nvmrc": "21\n" })
-    await serves("21.2.0")
-    expect((await immunity("status", "papi")).stdout).toContain("runtime: Node 21.2.0")
+    await serves("21.1.0")
+    cluster.commit("Move to Node 23", "none", { ".nvmrc": "23\n" })
+    await serves("23.2.0")
+    expect((await immunity("status", "papi")).stdout).toContain("runtime: Node 23.2.0")
     await immunity("rollback", "papi", "--reason", "too new", "--yes")
-    expect((await serves("19.1.0")).regions[0]?.serving?.node).toBe("19.1.0")
+    expect((await serves("21.1.0")).regions[0]?.serving?.node).toBe("21.1.0")
   },
   3 * slowMinute,
 )

@@ -3,6 +3,7 @@ import { once } from "node:events"
 import { constants, type ServerHttp2Stream } from "node:http2"
 import type { Socket } from "node:net"
 import { text } from "node:stream/consumers"
+import { setImmediate } from "node:timers/promises"
 import { describe, expect, it } from "vitest"
 import { checkHealth } from "../../lib/health-check.ts"
 import { sleep, until } from "../../testing/wait.ts"
@@ -202,6 +203,28 @@ describe("an HTTP/2 instance", () => {
       }),
     )
     expect([seen.length, new Set(seen).size]).toEqual([400, 400])
+  })
+
+  it("completes a long request on each connection that it closes", async () => {
+    const { client } = await inFrontOfHttp2((stream) => {
+      if (stream.id === 41) stream.session?.close()
+      echo(stream)
+    })
+    const long = []
+    for (let round = 0; round < 40; round++) {
+      const stream = client.request({ ":method": "POST" })
+      stream.write("before ")
+      long.push({ stream, body: text(stream).catch(String) })
+      // The GOAWAY overtakes some of these after the router has queued them.
+      await Promise.all(
+        Array.from({ length: 8 }, async (_, turns) => {
+          for (let n = 0; n < turns; n++) await setImmediate()
+          await send(client, {}, "short")
+        }),
+      )
+    }
+    const bodies = await Promise.all(long.map(({ stream, body }) => stream.end("after") && body))
+    expect(bodies).toEqual(Array(40).fill("before after"))
   })
 
   it.each([

@@ -20,6 +20,8 @@ export class InstanceStream implements InstanceSide, RequestSink {
   #stream: ClientHttp2Stream | undefined
   #receiver: Receiver | undefined
   #hasResponse = false
+  /** Node closes such a stream. A reset of one that the instance has never seen would break the whole connection. */
+  #isUnsent = false
   /** Declared bytes of the body that have not arrived. */
   #missing = 0
   #trailers: readonly Header[] | undefined
@@ -82,8 +84,9 @@ export class InstanceStream implements InstanceSide, RequestSink {
     }
     stream.on("headers", onHead).on("response", onHead).on("error", onClose).on("close", onClose)
     stream.on("frameError", (type) => {
-      if (type === headersFrame && !stream.sentTrailers)
-        this.fail("unprocessed", "the request could not be sent")
+      if (type !== headersFrame || stream.sentTrailers) return
+      this.#isUnsent = true
+      this.fail("unprocessed", "the request could not be sent")
     })
     stream.on("drain", () => this.#receiver?.drained())
     stream.on("data", (content: Buffer) => {
@@ -143,7 +146,7 @@ export class InstanceStream implements InstanceSide, RequestSink {
 
   destroy(): void {
     this.#leave()
-    this.#cancel.abort()
+    if (!this.#isUnsent) this.#cancel.abort()
   }
 
   fail(failure: UpstreamFailure, because: string): void {

@@ -3,6 +3,7 @@ import { explanationOf, listeningProblem } from "../../../agent/diagnosis/remedy
 import type { InstanceSockets } from "../../../ports/compute.ts"
 import { buildHost } from "../../../preflight/throwaway/stand-ins.ts"
 import { isImage, type Plan } from "../plan.ts"
+import { startText } from "../shell-text.ts"
 import { withObservedServices } from "./connections.ts"
 import { correctionOf } from "./corrections.ts"
 import { placeWrites } from "./place-writes.ts"
@@ -18,21 +19,35 @@ export function afterFailure(before: Plan, report: RunReport, problem: string, c
   const listensElsewhere = sockets !== undefined && listeningProblem(sockets) !== undefined
   const diagnosis = listensElsewhere ? undefined : diagnose(log)
   const corrected = listensElsewhere
-    ? withObservedPort(before, sockets)
+    ? withCorrectedPort(before, sockets)
     : correctionOf({ ...report, ...context, plan: before, cause: diagnosis?.cause })
   const plan = withoutGuesses(withObservedServices(placeWrites(before, writes, context.files), report))
   const otherwise = stopped(plan, explained(problem, diagnosis, report, plan, context), log)
   if (!corrected || !context.mayUse(corrected.plan)) return otherwise
-  const isGuess = (corrected.plan.guessedVariables?.length ?? 0) > (before.guessedVariables?.length ?? 0)
+  const isGuess =
+    corrected.plan.listen !== before.listen ||
+    (corrected.plan.guessedVariables?.length ?? 0) > (before.guessedVariables?.length ?? 0)
   return retry(isGuess ? { ...corrected, otherwise } : corrected)
 }
 
-/** An image need not expose the port that it listens on. */
-function withObservedPort(plan: Plan, { listeners, port }: InstanceSockets): Correction | undefined {
+function withCorrectedPort(plan: Plan, { listeners, port }: InstanceSockets): Correction | undefined {
+  if (listeners.some((one) => one.port === port)) return undefined
+  if (!isImage(plan)) return withPortOption(plan)
+  // An image need not expose the port that it listens on.
   const ports = listeners.flatMap((one) => (one.isLoopback ? [] : one.port))
-  if (!isImage(plan) || ports.length === 0 || listeners.some((one) => one.port === port)) return undefined
+  if (ports.length === 0) return undefined
   const PORT = String(Math.min(...ports))
   return { plan: { ...plan, env: { ...plan.env, PORT } }, because: `it listens on port ${PORT}` }
+}
+
+/** The repository does not show the options of a program that it installs. */
+function withPortOption(plan: Plan): Correction | undefined {
+  if (/\$\{?PORT\b/.test(startText(plan) ?? "")) return undefined
+  const options = ["--port $PORT"]
+  return {
+    plan: { ...plan, listen: { ...plan.listen, options } },
+    because: `it listens on another port, so the trial passes ${options[0]}`,
+  }
 }
 
 /** Stand-ins that did not help are nothing to ask the user for. */

@@ -37,6 +37,21 @@ process.on("SIGTERM", () => (fs.rmSync("data/lock"), process.exit()))`),
   expect(file.regions).toMatchObject([{ strategy: "recreate" }, { size: 1, strategy: "recreate" }])
 })
 
+it("passes the port to a program whose options only the build installs", async () => {
+  const { stdout, file } = await init({
+    "package.json": { scripts: { build: "cp program.txt program.cjs", start: "node program.cjs" } },
+    "program.txt": server("", 'process.argv[2] === "--port" ? process.argv[3] : 0'),
+  })
+  expect(stdout).toContain("This file works")
+  expect(file.start).toBe("npm start -- --port $PORT")
+})
+
+it("keeps the command of a program that ignores a port option", async () => {
+  const { stdout, file } = await init({ "server.js": server("", "0") })
+  expect(stdout).toMatch(/does not work yet: it listens on port \d+ instead of \$PORT/)
+  expect(file.start).toBe("node server.js")
+})
+
 it("warns of an application that listens on all interfaces", async () => {
   const { stdout } = await init({ "server.js": server("").replace(', "127.0.0.1"', "") })
   expect(stdout).toContain("it listens on all interfaces")

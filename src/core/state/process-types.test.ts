@@ -72,6 +72,14 @@ describe("strategy: recreate", () => {
     expect(newest(world, "prod").phase.name).toBe(end)
     expect(running(world)).toEqual([`web ${commit}`])
   })
+
+  it("does not hold all requests for the drain time because of an open stream", () => {
+    const draining = { ...policy, run: { ...policy.run, drain: 20_000 } }
+    const world = served(draining)
+    world.push("b2", draining)
+    world.turn()
+    expect(world.routes()[0]?.drainStreams).toBe(1_000)
+  })
 })
 
 describe("scale", () => {

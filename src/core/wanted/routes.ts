@@ -158,7 +158,7 @@ function rehearsalOf(rollout: Rollout): Pick<RouteSpec, "remembersRequests" | "r
   return { remembersRequests: true, ...(isDue && { reportsRequests: true }) }
 }
 
-const streamsInPause = 1_000
+const streamsInGap = 1_000
 /** A longer warm-up also needs time with the full traffic. */
 const longestSlowStart = 30_000
 
@@ -171,12 +171,14 @@ function handoverOf(
   // A pause that was given up lasts until the previous release has started again.
   const isPaused = activeIn(app, region)?.pause !== undefined || isRestartingAfterPause(app, region)
   const hasGap = latest.strategy === "recreate" || serving.strategy === "recreate" || isPaused
+  const stopsFirst = latest.strategy === "recreate" || (isPausing(app, latest) && !latest.hadTraffic)
+  const { drain } = latest.policy.run
   // A rollback must move the traffic at once.
   const warmup =
     latest.purpose === "restore" || isLeaving(latest) ? 0 : (regionPolicy(latest).compare?.warmup ?? 0)
   return {
     // One open tab would otherwise keep everybody's requests waiting for the whole drain time.
-    drainStreams: isPausing(app, latest) && !latest.hadTraffic ? streamsInPause : latest.policy.run.drain,
+    drainStreams: stopsFirst ? Math.min(drain, streamsInGap) : drain,
     ...(hasGap ? { waitForPool: longestGap } : {}),
     ...(warmup > 0 ? { slowStart: Math.min(warmup, longestSlowStart) } : {}),
   }

@@ -35,8 +35,10 @@ export function listening(command: string, source: string): Pick<Plan, "listen" 
   return { listen: undefined, doubts: [doubt] }
 }
 
+export const passesPort = (command: string): boolean => /\$\{?PORT\b/.test(command)
+
 function portOf(command: string, source: string): Listen | undefined {
-  if (/\$\{?PORT\b/.test(command)) return {}
+  if (passesPort(command)) return {}
   // Of two options with one name, the later one counts.
   const option = /\s(--?(?:port|p))[= ]\d{2,5}\b/.exec(command)?.[1]
   if (option !== undefined) return { options: [`${option} $PORT`] }

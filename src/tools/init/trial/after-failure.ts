@@ -2,6 +2,7 @@ import { type Diagnosis, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf, listeningProblem } from "../../../agent/diagnosis/remedy.ts"
 import type { InstanceSockets } from "../../../ports/compute.ts"
 import { buildHost } from "../../../preflight/throwaway/stand-ins.ts"
+import { passesPort } from "../listening.ts"
 import { isImage, type Plan } from "../plan.ts"
 import { startText } from "../shell-text.ts"
 import { withObservedServices } from "./connections.ts"
@@ -42,7 +43,7 @@ function withCorrectedPort(plan: Plan, { listeners, port }: InstanceSockets): Co
 
 /** The repository does not show the options of a program that it installs. */
 function withPortOption(plan: Plan): Correction | undefined {
-  if (/\$\{?PORT\b/.test(startText(plan) ?? "")) return undefined
+  if (passesPort(startText(plan) ?? "")) return undefined
   const options = ["--port $PORT"]
   return {
     plan: { ...plan, listen: { ...plan.listen, options } },

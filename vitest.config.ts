@@ -8,7 +8,7 @@ import { Summary } from "./test/support/summary.ts"
 const suffixed = (suffix: string): string => `{src,web,sim,conformance,test}/**/*.${suffix}.test.{ts,tsx}`
 const plain = (folders: string): string => `${folders}/**/*.test.{ts,tsx}`
 const anySuffix = suffixed("{slow,browser,system,cluster,suite}")
-const staticChecks = "test/static-checks.test.ts"
+const staticChecks = "test/project/static-checks.test.ts"
 
 /** These tests leave no global state behind, so they share workers and load each module only once. */
 const stateless = [

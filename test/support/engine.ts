@@ -12,8 +12,10 @@ import { callEngine } from "../../src/providers/containers/wire.ts"
 import { distributionRegistry } from "../../src/providers/registry/index.ts"
 import { buildBaseImage } from "../../src/tools/containers/base-image.ts"
 import { startEngine } from "../../src/tools/containers/own-engine.ts"
-import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
+import { removeFolder } from "../../src/tools/demo/leftovers.ts"
 import { contractServer } from "../../src/tools/driver-check/compute-world.ts"
+import { restoreSnapshot } from "./engine-snapshot.ts"
+import { engineFolder, engineIn } from "./shared-engine.ts"
 
 const key = "abcdefabcdef"
 const origin = { source: "https://git.example.com/shop/papi", committedAt: Date.UTC(2026, 10, 21, 9, 30) }
@@ -27,10 +29,14 @@ export async function realEngine(
   to?: { readonly repository: string; readonly login: string },
   programs: readonly string[] = [],
 ) {
-  const dir = temporaryFolder("immunity-engine")
-  const engine = await startEngine(join(dir, "podman"))
+  const dir = engineFolder()
+  using snapshot = await restoreSnapshot(dir, programs)
+  const { restored } = snapshot
+  const engine = await startEngine(engineIn(dir))
   if ("impossible" in engine) {
     removeFolder(dir)
+    // An engine has already run here, so a skip would hide a broken snapshot.
+    if (restored) throw new Error(engine.impossible)
     // Report the skip, since a skipped test has not passed.
     process.stderr.write(`SKIPPED, no container engine can run here: ${engine.impossible}\n`)
     return undefined
@@ -39,7 +45,7 @@ export async function realEngine(
   const handed = join(dir, "handed")
   const data = join(dir, "data")
   const containers = dockerEngine({ socket, owner: key, configurations: handed, data })
-  const base = await buildBaseImage(socket, programs)
+  const base = restored?.base ?? (await buildBaseImage(socket, programs))
   const images = join(dir, "images")
   const artifacts = artifactFolder(join(dir, "artifacts"))
   const parts = { sandbox: processSandbox, path: process.env.PATH ?? "", containers, artifacts }
@@ -48,8 +54,8 @@ export async function realEngine(
   if (to) writeFileSync(loginFile, `${to.login}\n`, { mode: 0o600 })
   const registry =
     to && distributionRegistry({ containers, provenances, repository: to.repository, loginFile })
-  const builder = dockerBuilder({ ...parts, clock: systemClock, provenances, registry })
-  let output = ""
+  let builder = dockerBuilder({ ...parts, clock: systemClock, provenances })
+  let output = restored?.output ?? ""
 
   /**
    * Builds the server of the contract, or the given files; returns the digest, or the reason of a failure.
@@ -81,8 +87,18 @@ export async function realEngine(
     const [file, ...own] = engine.command
     return execFileSync(file, [...own, ...args], { env: engine.env, encoding: "utf8", stdio: "pipe" })
   }
-  const built = await build()
-  if (built.kind === "failed") throw new Error(built.because)
+  const buildContractServer = async (): Promise<Digest> => {
+    const built = await build()
+    if (built.kind === "failed") throw new Error(built.because)
+    return built.digest
+  }
+  let digest = restored?.digest ?? (await buildContractServer())
+  snapshot.save({ base, digest, output })
+  // The registry belongs to one file, so the push comes after the snapshot.
+  if (registry) {
+    builder = dockerBuilder({ ...parts, clock: systemClock, provenances, registry })
+    digest = await buildContractServer()
+  }
   mkdirSync(join(dir, "agents"))
   return {
     kind: engine.kind,
@@ -96,7 +112,7 @@ export async function realEngine(
     /** The folder with the data folders of containers. */
     data,
     base: `sha256:${base}` as Digest,
-    digest: built.digest,
+    digest,
     build,
     registry,
     /** The output of all builds. */
@@ -124,8 +140,8 @@ export async function realEngine(
 
 /** A second, empty engine with its own storage, as on another server. `before`: see `startEngine`. */
 export async function anotherEngine(before?: readonly string[]) {
-  const dir = temporaryFolder("immunity-engine")
-  const engine = await startEngine(join(dir, "podman"), before)
+  const dir = engineFolder()
+  const engine = await startEngine(engineIn(dir), before)
   if ("impossible" in engine) throw new Error(engine.impossible)
   const close = async () => {
     engine.close()

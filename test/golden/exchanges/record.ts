@@ -2,7 +2,7 @@
  * Records the agent and router exchanges of a released commit, and their state files:
  * `node test/golden/exchanges/record.ts COMMIT [BUILD_FOLDER]`. An existing build in that folder is reused.
  */
-import { spawn } from "node:child_process"
+import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { request } from "node:http"
@@ -17,13 +17,15 @@ const [commit = "", build = mkdtempSync(join(tmpdir(), "immunity-build-"))] = pr
 const program = existsSync(join(build, "dist")) ? join(build, "bin", "immunity") : buildCommit(commit, build)
 const capture = join(mkdtempSync(join(tmpdir(), "immunity-capture-")), "exchanges.jsonl")
 const output = recordingFolder(commit)
+// Backups came with the same release.
+const hasServices = /^ +services /m.test(spawnSync(program, ["app", "--help"], { encoding: "utf8" }).stdout)
 
 const pipeline = ([port]: readonly number[]): string => `version: 1
 app: papi
 start: node server.js
 regions:
   - { name: production, listen: ${port}, size: 2, compare: { for: 15s, warmup: 2s }, bake: 5s }
-`
+${hasServices ? "services: { db: postgresql, cache: { engine: redis, args: [--maxmemory, 5mb] } }\n" : ""}`
 const env = { NODE_OPTIONS: `--import=${join(import.meta.dirname, "tap.ts")}`, IMMUNITY_RECORD_TO: capture }
 const cluster = await Cluster.open(1, pipeline, { program, env })
 const dir = join(cluster.dir, "server")
@@ -65,6 +67,7 @@ async function operate(): Promise<void> {
   await cli("config", "set", "papi", "--secret", "TOKEN", "--reason", "add the token", "--yes")
   await new Promise((resolve) => setTimeout(resolve, 4_000))
   if (await cli("snapshot", "list", "papi")) await migrateAndRestore()
+  if (hasServices) await useServicesAndBackups()
 }
 
 /** Provokes a trial, a snapshot and a restore. */
@@ -80,12 +83,23 @@ async function migrateAndRestore(): Promise<void> {
   await cli("snapshot", "restore", "papi", snapshots[0]?.id ?? "", "--yes")
 }
 
+/** Backups have no method: the agent reports them in its observations. */
+async function useServicesAndBackups(): Promise<void> {
+  await cli("services", "apply", "papi", "cache", "--region", "production", "--yes")
+  await cli("logs", "papi.production.db")
+  await cli("backup", "set", join(cluster.dir, "backups"))
+  await cli("backup", "now", "--verify")
+  const isReported = async () => (await cluster.app()).backup?.sentence.includes("passed") || undefined
+  await cluster.until("the report of a test restore", isReported, 120_000)
+  await cli("doctor")
+}
+
 /** Older releases lack some of these commands, so a failure is only reported. */
 async function cli(...args: readonly string[]): Promise<boolean> {
   const child = spawn(program, args, {
     env: { ...process.env, IMMUNITY_SERVER: cluster.url, IMMUNITY_DIR: dir, IMMUNITY_ACTOR: "operator" },
     stdio: ["pipe", "ignore", "inherit"],
-    timeout: 30_000,
+    timeout: 120_000,
   })
   child.stdin.on("error", () => undefined).end("fixture-secret")
   const [code] = await once(child, "exit")
@@ -111,6 +125,7 @@ async function provokeErrors(): Promise<void> {
     ["agent.sock", `GET /v1/log?of=instance&id=${instance}&from=0&limit=200`],
     ["agent.sock", "GET /v1/log?of=job&id=missing&from=0&limit=200"],
     ["agent.sock", "GET /v1/certificates"],
+    ["agent.sock", "POST /v1/access-log", { app: "papi", from: 0 }],
     ["agent.sock", "POST /v1/unknown", {}],
     ["control.sock", "POST /fence", { app: "papi", epoch: 0 }],
     ["control.sock", "PUT /table", { ...stale, routes: [] }],

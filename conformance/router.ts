@@ -1,5 +1,6 @@
 // Runs the checklist for routers on ours, HAProxy and nginx. The last line of stdout is one JSON object.
 import { parseArgs } from "node:util"
+import { exit } from "../src/lib/exit.ts"
 import { items, ofMessages } from "./items.ts"
 import type { Item, Product } from "./product.ts"
 import { careless } from "./products/careless.ts"
@@ -54,6 +55,10 @@ if (values.careless) {
   for (const { id, title } of kept) log(`${id} was kept by routers that keep nothing: ${title}`)
   if (kept.length > 0) process.exitCode = 1
 }
+const ours = results[embedded.name]
+if (ours && ours.failures.length > 0) process.exitCode = exit.broken
+else if (Object.values(results).some(({ missing }) => missing !== undefined))
+  process.exitCode ||= exit.skipped
 if (values.json) console.log(JSON.stringify(results))
 else
   for (const [name, { passed, of, failures, missing }] of Object.entries(results))

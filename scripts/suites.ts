@@ -1,4 +1,3 @@
-import { globSync, readFileSync } from "node:fs"
 import type { Entry, Menu } from "./menu.ts"
 
 const projects = (names: readonly string[], about: string, ...needs: readonly string[]): Entry => ({
@@ -12,19 +11,9 @@ const folder = (name: string, about: string, ...needs: readonly string[]): Menu 
   [name]: projects([name], about, ...needs),
 })
 
-/** The files of which `extended` runs only a sample. */
-const sweeps = globSync("{src,sim,test}/**/*.{slow,browser,system}.test.ts").filter((file) =>
-  readFileSync(file, "utf8").includes('support/sweep.ts"'),
-)
-
 /** Everything that checks the product and is not a part of `npm test`. */
 export const suites: Menu = {
   extended: projects(["slow", "browser", "system"], "The slow, browser and system tests", "tests"),
-  sweeps: {
-    about: "Every case of the tests of which extended runs a sample",
-    needs: ["tests"],
-    run: ["scripts/test.ts", "--cases=all", ...sweeps],
-  },
   ...folder(
     "install",
     "The demo and compare, installed from a tarball and from git without root",
@@ -50,7 +39,7 @@ export const suites: Menu = {
   ...folder("aws", "Rollouts and faults on an emulator of AWS that enforces the IAM policy", "aws"),
   ...folder("image", "The images, in one container and with Compose", "image"),
   ...folder("release", "The checksums and versions of the files that npm run release writes", "release"),
-  replay: { about: "Every incident case has its recorded outcome", run: ["bench/replay/main.ts"] },
+  ...folder("replay", "Every incident case has its recorded outcome"),
   simulator: { about: "The engine on a virtual clock, with random faults", run: ["sim/main.ts"] },
   enumerate: { about: "The same, with a fault at every step of a few rollouts", run: ["sim/enumerate.ts"] },
   mutants: { about: "Bugs are planted in the engine, for the simulator to find", run: ["sim/mutants.ts"] },

@@ -3,7 +3,6 @@ import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { describe, expect, it } from "vitest"
-import { isFullSweep, itInFullSweep } from "../test/support/sweep.ts"
 import { ListedFaults } from "./faults.ts"
 import { generate } from "./generate.ts"
 import { run } from "./run.ts"
@@ -11,7 +10,8 @@ import type { Reproduction } from "./shrink.ts"
 import { simulate } from "./simulate.ts"
 import { situations } from "./situations.ts"
 
-const [seeds, historySeeds] = isFullSweep ? [300, 10] : [75, 4]
+const seeds = 300
+const historySeeds = 10
 
 describe("the simulation", () => {
   it(`breaks no promise in ${seeds} seeds full of faults`, async () => {
@@ -29,14 +29,11 @@ describe("the simulation", () => {
     expect(await simulate("--defaults", "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
   })
 
-  itInFullSweep(
-    "reaches every situation, and violates no invariant, in 50 seeds with the file that init writes",
-    async () => {
-      const { reached = {}, violations } = await simulate("--defaults", "--seeds", "50")
-      expect(violations).toBe(0)
-      expect(situations.filter((situation) => !reached[situation])).toEqual([])
-    },
-  )
+  it("reaches every situation, and violates no invariant, in 50 seeds with the file that init writes", async () => {
+    const { reached = {}, violations } = await simulate("--defaults", "--seeds", "50")
+    expect(violations).toBe(0)
+    expect(situations.filter((situation) => !reached[situation])).toEqual([])
+  })
 
   it.each(readdirSync("sim/corpus"))("breaks no promise any more in the story of %s", async (story) => {
     const { scenario, faults }: Reproduction = JSON.parse(readFileSync(join("sim/corpus", story), "utf8"))

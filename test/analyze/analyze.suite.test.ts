@@ -4,15 +4,14 @@ import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { Value } from "typebox/value"
 import { afterAll, beforeAll, describe, it } from "vitest"
-import { parse, parseAllDocuments } from "yaml"
 import type { RecordView } from "../../src/api/contract/record-view.ts"
 import { exit } from "../../src/lib/exit.ts"
 import { sleep, until } from "../../src/testing/wait.ts"
 import { stepsOf } from "../guide/read-page.ts"
 import { fetchedPrograms } from "../support/fetched.ts"
 import { progress } from "../support/steps.ts"
+import { connection } from "./connection.ts"
 import { openSite, type Ran } from "./site.ts"
 
 const traefik = join(fetchedPrograms("traefik", "IMMUNITY_TRAEFIK"), "traefik")
@@ -21,7 +20,6 @@ const pace = "--interval 2s --delay 2s"
 const [live = "", past = "", , protect = "", ciStep = "", unlock = ""] = stepsOf(
   readFileSync("docs/start/analyze.md", "utf8"),
 ).map(({ commands }) => commands.trim().replace("--for 5m", `--for 20s ${pace}`))
-const connection = (name: string) => parse(readFileSync(`deploy/connections/${name}.yaml`, "utf8"))
 describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () => {
   let site: Awaited<ReturnType<typeof openSite>>
   beforeAll(async () => {
@@ -210,22 +208,3 @@ describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () 
     assert.match((await run(exit.noData, live)).stdout, /^No data: cannot query Prometheus/)
   })
 })
-
-const crds = process.env.IMMUNITY_CRDS
-for (const name of ["argo-rollouts", "flagger"])
-  it.skipIf(!crds)(`the ${name} connection matches its CRD in the folder IMMUNITY_CRDS`, () => {
-    const { kind, spec } = connection(name)
-    const crd = parseAllDocuments(readFileSync(`${crds}/${name}.yaml`, "utf8"))
-      .map((document) => document.toJS())
-      .find((one) => one?.spec.names.kind === kind)
-    // Kubernetes would silently drop an unknown field.
-    const schema = JSON.parse(
-      JSON.stringify(crd.spec.versions[0].schema.openAPIV3Schema.properties.spec),
-      (_, value) =>
-        value?.properties && !value["x-kubernetes-preserve-unknown-fields"]
-          ? { additionalProperties: false, ...value }
-          : value,
-    )
-    assert.deepEqual([...Value.Errors(schema, spec)], [])
-    assert.ok(!Value.Check(schema, { ...spec, unknown: 1 }))
-  })

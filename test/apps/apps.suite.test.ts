@@ -4,6 +4,7 @@
 import { existsSync } from "node:fs"
 import { afterAll, beforeAll, describe, it } from "vitest"
 import { noBrowser } from "../support/browser.ts"
+import { inPart } from "../support/part.ts"
 import { postgresBin } from "../support/postgres.ts"
 import { step } from "../support/steps.ts"
 import { suiteOption } from "../support/suite-options.ts"
@@ -31,7 +32,7 @@ const cases: readonly Case[] = [
 const chosenWindow = suiteOption("window") ?? "20s"
 const window = chosenWindow === "default" ? undefined : chosenWindow
 
-for (const one of cases)
+for (const one of inPart(cases))
   it(`${one.name} goes through every operation with a ${one.agent} agent`, async ({ skip }) => {
     const missing = missingFor(one)
     skip(missing !== undefined, missing)
@@ -46,7 +47,7 @@ describe("a published application", () => {
   })
   afterAll(() => cleanup.disposeAsync())
 
-  for (const one of packages)
+  for (const one of inPart(packages))
     it.concurrent(`${one.name} has a good release promoted and a bad one rolled back`, ({ skip }) =>
       releasePackage(one, machine.cluster, window, skip))
 })

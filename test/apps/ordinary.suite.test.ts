@@ -5,6 +5,7 @@ import { existsSync } from "node:fs"
 import type { Browser } from "playwright-core"
 import { afterAll, beforeAll, describe, it } from "vitest"
 import { noBrowser, openBrowser } from "../support/browser.ts"
+import { inPart } from "../support/part.ts"
 import { suiteOption } from "../support/suite-options.ts"
 import { isRoot, type Machine, openMachine } from "./machine.ts"
 import { applications } from "./ordinary/applications.ts"
@@ -24,7 +25,7 @@ describe("an ordinary application", () => {
   })
   afterAll(() => shared.disposeAsync())
 
-  for (const application of applications)
+  for (const application of inPart(applications))
     it.concurrent(`${application.name} reaches production with the generated file`, async ({ skip }) => {
       const missing = application.needs.find((file) => !existsSync(file))
       skip(noBrowser !== undefined, noBrowser)

@@ -19,7 +19,6 @@ import { homeOf, readRecord } from "../../src/services/records.ts"
 import { slowMinute } from "../../src/testing/wait.ts"
 import { realEngine } from "../support/engine.ts"
 import { postgresBin } from "../support/postgres.ts"
-import { itInFullSweep } from "../support/sweep.ts"
 import { canTestBackups, newerPrograms, s3Server } from "./destinations.ts"
 import { holding, Site } from "./site.ts"
 
@@ -103,7 +102,7 @@ describe.skipIf(!canTestBackups)("a server that was lost", { timeout }, () => {
     expect(readFileSync(join(site.data, "$HOME a.db "), "utf8")).toBe("a neighbour")
   })
 
-  itInFullSweep("returns without root, with its containers and the volume of an image", async ({ skip }) => {
+  it("returns without root, with its containers and the volume of an image", async ({ skip }) => {
     const engine = (await realEngine(undefined, postgresFiles)) ?? skip()
     await using _ = { [Symbol.asyncDispose]: engine.close }
     for (const folder of [dirname(engine.socket), dirname(dirname(engine.socket))]) chmodSync(folder, 0o711)

@@ -4,7 +4,6 @@ import { slowMinute } from "../../src/testing/wait.ts"
 import { Cluster } from "../support/cluster.ts"
 import { realEngine } from "../support/engine.ts"
 import { commandLineOf } from "../support/for-tests.ts"
-import { sampled } from "../support/sweep.ts"
 
 const pipeline = (start: string, production?: number) => `version: 1
 app: papi
@@ -28,15 +27,10 @@ else require("node:http").createServer((request, response) => {
 const engine = await realEngine()
 afterAll(() => engine?.close())
 
-describe.skipIf(!engine).for(
-  sampled(
-    [
-      { compute: "process", start: "build: { dockerfile: Dockerfile }", more: "USER app\nVOLUME /app/data" },
-      { compute: "docker", start: "start: node server.js", more: "" },
-    ],
-    ({ compute }) => compute === "process",
-  ),
-)("a destructive migration of an image, with --compute $compute", ({ compute, start, more }) => {
+describe.skipIf(!engine).for([
+  { compute: "process", start: "build: { dockerfile: Dockerfile }", more: "USER app\nVOLUME /app/data" },
+  { compute: "docker", start: "start: node server.js", more: "" },
+])("a destructive migration of an image, with --compute $compute", ({ compute, start, more }) => {
   if (!engine) return
 
   it("is halted, runs once it is accepted, and can be undone", { timeout: 12 * slowMinute }, async () => {

@@ -10,7 +10,6 @@ import { kill } from "../../src/tools/demo/on-interruption.ts"
 import { Cluster } from "../support/cluster.ts"
 import { anotherEngine, realEngine } from "../support/engine.ts"
 import { immunity, type Ran } from "../support/run.ts"
-import { itInFullSweep } from "../support/sweep.ts"
 
 vi.setConfig({ testTimeout: 10 * slowMinute })
 
@@ -133,7 +132,7 @@ describe.skipIf(!engine)("a server that is started without --compute", () => {
     expect(engine.command("ps", "--all", "--quiet")).toBe("")
   })
 
-  itInFullSweep("sends the image to a joined server, which finds its own engine", async () => {
+  it("sends the image to a joined server, which finds its own engine", async () => {
     const [other, [agents, address]] = await Promise.all([anotherEngine(), freePorts(2)])
     const pipeline = ([port]: readonly number[]): string => `version: 1
 app: papi

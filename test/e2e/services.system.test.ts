@@ -8,8 +8,8 @@ import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { Cluster, git } from "../support/cluster.ts"
 import { realEngine } from "../support/engine.ts"
 import { commandLineOf, stopAtFirstFailure } from "../support/for-tests.ts"
+import { inPart } from "../support/part.ts"
 import { suiteOption } from "../support/suite-options.ts"
-import { sampled } from "../support/sweep.ts"
 
 // Flags: --releases 2, the number of releases as containers.
 
@@ -59,7 +59,7 @@ const kinds = [
   },
 ]
 
-describe.skipIf(!engine).for(sampled(kinds, ({ kind }) => kind === "containers"))(
+describe.skipIf(!engine).for(inPart(kinds))(
   "the services of $kind under steady writes",
   { timeout: 15 * slowMinute },
   ({ kind, releases, start, more }) => {

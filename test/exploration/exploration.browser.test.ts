@@ -5,7 +5,6 @@ import { join } from "node:path"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { noBrowser } from "../support/browser.ts"
 import { explorerOf } from "../support/explorer.ts"
-import { sampled } from "../support/sweep.ts"
 
 const { compare, screenshotsIn } = explorerOf("test/support/notes-app.js")
 
@@ -34,23 +33,15 @@ describe.skipIf(noBrowser)("an exploration", () => {
     expect(progress).not.toContain("Exploring the previous release")
   })
 
-  it.each(
-    sampled(
-      [
-        [
-          "script,dead-button,escaped,exposed",
-          ["script /", "button /", "altered /notes/new", "exposed /notes/:id"],
-        ],
-        [
-          "unsaved-field,unsaved-number,no-form",
-          ["unsaved /notes/new", "unsaved /notes/:id", "form /settings"],
-        ],
-        ["500", ["request /settings"]],
-        ["lockout", ["sign-in /login"]],
-      ] as const,
-      (_, index) => index < 2,
-    ),
-  )("finds the faults %s", async (variant, expected) => {
+  it.each([
+    [
+      "script,dead-button,escaped,exposed",
+      ["script /", "button /", "altered /notes/new", "exposed /notes/:id"],
+    ],
+    ["unsaved-field,unsaved-number,no-form", ["unsaved /notes/new", "unsaved /notes/:id", "form /settings"]],
+    ["500", ["request /settings"]],
+    ["lockout", ["sign-in /login"]],
+  ] as const)("finds the faults %s", async (variant, expected) => {
     const { entries } = await compare(variant)
     expect(entries).toEqual(
       expect.arrayContaining(

@@ -1,13 +1,15 @@
 import { describe, expect, it, vi } from "vitest"
 import { slowMinute } from "../../src/testing/wait.ts"
-import { isFullSweep } from "../support/sweep.ts"
 import { killAtEveryStep } from "./campaign/f01-kill-at-every-step.ts"
 import { Findings, forTests } from "./campaign/support/result.ts"
 
 vi.setConfig({ testTimeout: 10 * slowMinute })
 
-/** Each command of the operator costs two starts. On a busy machine, frequent ones leave few starts to the rollout. */
-const commandsEveryMs = isFullSweep ? 15_000 : 60_000
+/**
+ * Each command of the operator costs two starts. On a busy machine, frequent ones leave few starts to the rollout.
+ * F1 of the fault campaign sends one every 15 seconds.
+ */
+const commandsEveryMs = 60_000
 
 describe("the control plane is killed at every persisted step", () => {
   it("of a bad rollout: no request fails, it is rolled back, and nothing leaks", async () => {

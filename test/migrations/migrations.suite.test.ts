@@ -1,4 +1,5 @@
 // Real migrations of three frameworks on two databases, under traffic. `--only "Rails on SQLite"` runs one pair.
+
 import { existsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest"
@@ -8,6 +9,7 @@ import { slowMinute } from "../../src/testing/wait.ts"
 import { Traffic } from "../apps/traffic.ts"
 import { Cluster } from "../support/cluster.ts"
 import { commandLineOf } from "../support/for-tests.ts"
+import { inPart } from "../support/part.ts"
 import { postgresBin } from "../support/postgres.ts"
 import { type Database, openPostgres, openSqlite } from "./databases.ts"
 import { django } from "./django.ts"
@@ -36,7 +38,7 @@ const addOrders = (count: number) =>
 
 const emptyFolder = sharedFolder()
 
-for (const framework of [django, rails, knex])
+for (const framework of inPart([django, rails, knex]))
   for (const engine of engines) {
     const isInstalled = engine.isInstalled && framework.needs.every((file) => existsSync(file))
 

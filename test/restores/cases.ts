@@ -193,15 +193,8 @@ const cases: Record<string, Case> = {
 }
 
 /** Defines a round trip for each case. `without`: the extensions whose cases this version cannot have. */
-export function testCases(
-  open: (owner?: string) => Promise<Site>,
-  without: readonly string[],
-  select = (names: readonly string[]) => names,
-): void {
-  const names = select(Object.keys(cases))
-  const chosen = Object.entries(cases).filter(
-    ([name, { extension = "" }]) => names.includes(name) && !without.includes(extension),
-  )
+export function testCases(open: (owner?: string) => Promise<Site>, without: readonly string[]): void {
+  const chosen = Object.entries(cases).filter(([, { extension = "" }]) => !without.includes(extension))
   it.for(chosen)("with %s is exact or refused", async ([name, one], { skip }) => {
     skip(name.includes("PgBouncer") && !pgbouncer)
     const { owner, extension, byAdmin = "", byOwner = "", change, prepare, refused = {} } = one

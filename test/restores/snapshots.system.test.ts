@@ -10,7 +10,6 @@ import { DataServer } from "../support/data-server.ts"
 import { killDuring } from "../support/kill-data-server.ts"
 import { postgresBin } from "../support/postgres.ts"
 import { engines, manyEvents, shopsForTests } from "../support/shop-databases.ts"
-import { sampled } from "../support/sweep.ts"
 
 const shops = shopsForTests()
 const folder = sharedFolder()
@@ -20,9 +19,7 @@ const newFolder = () => join(folder, String(folders++))
 const migration = `UPDATE orders SET note = ''; DELETE FROM users WHERE id < 3; ALTER TABLE users DROP COLUMN phone;
   CREATE TABLE coupons (user_id integer REFERENCES users); CREATE VIEW everyone AS SELECT * FROM users`
 
-const sample = sampled(engines, (engine) => engine !== "sqlite")
-
-describe.skipIf(!postgresBin).each(sample)("a snapshot of %s", (engine) => {
+describe.skipIf(!postgresBin).each(engines)("a snapshot of %s", (engine) => {
   it("is restored row for row, beside the database and in its place, and that can be undone", async () => {
     const { server, sql, dump } = await shops.open(engine, newFolder())
     if (engine === "postgresql")

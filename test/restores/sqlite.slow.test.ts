@@ -6,7 +6,6 @@ import { describe, expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../../src/testing/folders.ts"
 import { DataServer } from "../support/data-server.ts"
 import { killDuring } from "../support/kill-data-server.ts"
-import { sampled } from "../support/sweep.ts"
 
 /** Runs statements in another process, and returns the function that kills it. */
 async function startClient(file: string, statements: string): Promise<() => Promise<void>> {
@@ -38,9 +37,7 @@ it("a journal that names another file is left to the application", async () => {
   expect(await server.check(taken)).toContain("spans several files")
 })
 
-const modes = sampled(["delete", "wal"], (mode) => mode === "delete")
-
-describe.each(modes)("a restore of SQLite with journal_mode=%s", (mode) => {
+describe.each(["delete", "wal"])("a restore of SQLite with journal_mode=%s", (mode) => {
   async function migratedFile() {
     const server = new DataServer(testFolder())
     const sql = (statements: string) => {

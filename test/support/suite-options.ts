@@ -1,8 +1,8 @@
 /** The flags of suites, as in `npm run suite -- upgrade --from 73b371d`. Each suite describes those that it reads. */
 export const suiteFlags = [
-  "cases",
   "compute",
   "from",
+  "part",
   "rate",
   "releases",
   "requests",

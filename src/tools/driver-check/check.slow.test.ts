@@ -2,7 +2,6 @@ import { mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
-import { sampled } from "../../../test/support/sweep.ts"
 import { removeFolder } from "../demo/leftovers.ts"
 import { checkDriver, families } from "./check.ts"
 
@@ -91,19 +90,16 @@ describe("a custom driver", () => {
     expect(new Set(findings.map(({ family }) => family))).toEqual(new Set(families))
   })
 
-  it.each(sampled(planted, (_, index) => index % 3 === 0))(
-    "has its defect reported: $flaw",
-    async ({ family, flaw, instead, message }) => {
-      const file = join(dir, `${flaw.replaceAll(/\W+/g, "-")}.mjs`)
-      const source = readFileSync(example, "utf8")
-      expect(source).toContain(instead[0])
-      writeFileSync(file, source.replace(...instead), { mode: 0o755 })
-      const findings = await checkDriver({ file, only: [family], patienceMs: 5_000 })
-      const broken = findings.filter(({ result }) => result === "broken")
-      expect(broken.map(({ found }) => found).join("\n")).toMatch(message)
-      for (const { because, advice } of broken) expect([because, advice]).not.toContain("")
-    },
-  )
+  it.each(planted)("has its defect reported: $flaw", async ({ family, flaw, instead, message }) => {
+    const file = join(dir, `${flaw.replaceAll(/\W+/g, "-")}.mjs`)
+    const source = readFileSync(example, "utf8")
+    expect(source).toContain(instead[0])
+    writeFileSync(file, source.replace(...instead), { mode: 0o755 })
+    const findings = await checkDriver({ file, only: [family], patienceMs: 5_000 })
+    const broken = findings.filter(({ result }) => result === "broken")
+    expect(broken.map(({ found }) => found).join("\n")).toMatch(message)
+    for (const { because, advice } of broken) expect([because, advice]).not.toContain("")
+  })
 
   it("every family of rules detects a defect", () => {
     expect(new Set(planted.map(({ family }) => family))).toEqual(new Set(families))

@@ -49,7 +49,7 @@ async function failNameResolution(findings: Findings, scale: Scale): Promise<voi
     await cluster.add(plane, "remote", "https://git.faults.test/remote.git")
     testbed.users()
     await testbed.commands([plane], 500)
-    for (const fault of scale.quick ? faults.slice(0, 1) : faults) {
+    for (const fault of faults) {
       scale.log(`F12: the name server gives ${fault}`)
       findings.runs += 1
       const good = cluster.commit(`while ${fault}`, "none")

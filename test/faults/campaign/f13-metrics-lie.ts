@@ -29,7 +29,7 @@ const pipeline = (app: string, listen: number, url: string): string =>
  * on unusable data, and no application is locked.
  */
 async function beLiedTo(findings: Findings, scale: Scale): Promise<void> {
-  const kinds = Object.keys(lies).slice(0, scale.quick ? 3 : undefined)
+  const kinds = Object.keys(lies)
   const watchMs = scale.quick ? 8_000 : 25_000
   let [promotions, locks] = [0, 0]
   const outcomes: Record<string, string> = {}

@@ -9,7 +9,6 @@ const jumps = ["+3600s", "-600s", "-3600s"]
 
 /** F15: the wall clock of control plane and agent jumps during a bake, which must neither end nor restart. */
 async function jump(findings: Findings, scale: Scale): Promise<void> {
-  const wanted = scale.quick ? jumps.slice(0, 1) : jumps
   const env: Record<string, string> = {}
   const prepare = (dir: string): void => {
     writeFileSync(join(dir, "clock"), "+0s\n")
@@ -20,7 +19,7 @@ async function jump(findings: Findings, scale: Scale): Promise<void> {
     Object.assign(env, await clockEnv(join(cluster.dir, "clock")))
     await testbed.begin({ commandsEveryMs: 500 })
     const baked: number[] = []
-    for (const by of wanted) {
+    for (const by of jumps) {
       scale.log(`F15: ${by} in the middle of a bake`)
       const good = cluster.commit(`before ${by}`, "none")
       await cluster.climb(good, "baking")

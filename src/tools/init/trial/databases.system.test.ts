@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest"
-import { itInFullSweep, sampled } from "../../../../test/support/sweep.ts"
 import { pathOf } from "../../../services/programs.ts"
 import { canIsolate, init, server } from "./trial.fixture.ts"
 
@@ -43,28 +42,23 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     })
   })
 
-  itInFullSweep("gets the variables of the driver if its code names none", async () => {
+  it("gets the variables of the driver if its code names none", async () => {
     const { stdout } = await init({ ...shop('"-X"', { migrate: "node up.js" }), ...migrated })
     expect(stdout).toMatch(/This file works.*Immunity sets PGHOST, PGPORT/s)
   })
 
-  itInFullSweep("turns TLS off for a driver that requires it by default", async () => {
+  it("turns TLS off for a driver that requires it by default", async () => {
     const address = '(process.env["PGSSL" + "MODE"] = "require", process.env.DATABASE_URL)'
     const { stdout, file } = await init({ ...shop(address, { migrate: "node up.js" }), ...migrated })
     expect(stdout).toContain("This file works:")
     expect(file.services.db.variables.DATABASE_URL).toMatch(/^.\{url\}\?sslmode=disable$/)
   })
 
-  it.for(
-    sampled(
-      [
-        ["of --no-services", "", ["--no-services"]],
-        ["the application insists on TLS", '.split("?")[0] + "?sslmode=require"', []],
-        ["the application did not sign in", ' + "?password=mine"', []],
-      ] as const,
-      (_, index) => index === 1,
-    ),
-  )("gets an external database because %s", async ([because, change, args]) => {
+  it.for([
+    ["of --no-services", "", ["--no-services"]],
+    ["the application insists on TLS", '.split("?")[0] + "?sslmode=require"', []],
+    ["the application did not sign in", ' + "?password=mine"', []],
+  ] as const)("gets an external database because %s", async ([because, change, args]) => {
     const files = shop(`process.env.DATABASE_URL${change}`, { migrate: "node up.js" })
     const { stdout, file } = await init({ ...files, ...migrated }, { args })
     expect(stdout).toMatch(
@@ -73,7 +67,7 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     expect(file.services).toBeUndefined()
   })
 
-  itInFullSweep("has no sandbox if its code fixes the address, and gets its database", async () => {
+  it("has no sandbox if its code fixes the address, and gets its database", async () => {
     const { stdout, file } = await init({
       ...shop('"postgres://owner@127.0.0.1/shop"', { migrate: "node up.js" }),
       ...migrated,
@@ -104,7 +98,7 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     expect(stdout).toMatch(report)
   })
 
-  itInFullSweep("does not work with a migration that the second release would fail on", async () => {
+  it("does not work with a migration that the second release would fail on", async () => {
     const files = shop("process.env.DATABASE_URL", { migrate: "node up.js" })
     const { stdout } = await init({ ...files, ...migration("create table orders ()") })
     expect(stdout).toMatch(/does not work yet: .*fails the second time/)

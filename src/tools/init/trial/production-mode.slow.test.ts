@@ -1,5 +1,4 @@
 import { expect, it } from "vitest"
-import { itInFullSweep } from "../../../../test/support/sweep.ts"
 import { init, server, start } from "./trial.fixture.ts"
 
 /** A server whose `handler` is the body of a function of `request` and `response`. */
@@ -33,7 +32,7 @@ ${serving(`if (!["/404", "/seed", "/api/books"].includes(request.url)) response.
   expect(file.run.health.path).toBe("/api/books")
 })
 
-itInFullSweep("finds the health path of an application that limits its requests", async () => {
+it("finds the health path of an application that limits its requests", async () => {
   const limit =
     "const isLimited = Date.now() < (globalThis.next ?? 0); if (!isLimited) globalThis.next = Date.now() + 200"
   const { file } = await init({
@@ -54,7 +53,7 @@ it("does not take an error page with status 200 for success, and names the missi
   expect(stdout).toContain("does not work yet: it needs config.json, which is not committed")
 })
 
-itInFullSweep("lists only those credentials without which the application does not start", async () => {
+it("lists only those credentials without which the application does not start", async () => {
   const { stdout } = await init({
     "server.js": server(`const client = { id: process.env.GITHUB_CLIENT_ID, pay: process.env.STRIPE_KEY }
 const { id } = client${"\n".repeat(5)}
@@ -89,7 +88,7 @@ it("builds a package of a workspace from its root", async () => {
   expect(file).toMatchObject({ app: "web", build: { root: "../.." }, run: { data: ["apps/web/uploads"] } })
 })
 
-itInFullSweep("builds the front end beside a server's folder, which the server publishes", async () => {
+it("builds the front end beside a server's folder, which the server publishes", async () => {
   const { stdout, file } = await init(
     {
       "client/package.json": { scripts: { build: "mkdir dist && touch dist/index.html" } },
@@ -101,7 +100,7 @@ itInFullSweep("builds the front end beside a server's folder, which the server p
   expect([stdout, file.build.root]).toEqual([expect.stringContaining("This file works"), ".."])
 })
 
-itInFullSweep("keeps an ignored data folder, unless the build fills it", async () => {
+it("keeps an ignored data folder, unless the build fills it", async () => {
   const { file } = await init({
     ".gitignore": "/data\n/media\n",
     "package.json": { scripts: { start: "node server.js", build: "mkdir media && touch media/logo.svg" } },

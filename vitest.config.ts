@@ -1,7 +1,8 @@
 import { globSync } from "node:fs"
-import { resolve } from "node:path"
+import { relative, resolve } from "node:path"
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
+import { readDurations, secondsOfFile } from "./scripts/jobs/durations.ts"
 import { Summary } from "./test/support/summary.ts"
 
 // The end of a test file's name selects its project. CONTRIBUTING.md has the table.
@@ -43,29 +44,20 @@ const suite: Options = {
   hookTimeout: 0,
 }
 
-/** These suites often wait and start no container, so they can run beside the slow and browser tests. */
-const waitingSuites = ["install", "upgrade"]
-
-/** Every other suite has the machine to itself. */
+/** A suite has the machine to itself. */
 const alone = (position: number, maxWorkers = 1): Options => ({
   ...suite,
   sequence: { groupOrder: 2 + position },
   maxWorkers,
 })
 
-/** The long files, in three classes of decreasing duration. Without a cache, Vitest goes by size. */
-const longest = [
-  /\/(incident-replay|install|upgrade|kill-control-plane|round-trips|static-checks)\./,
-  /\/(simulation|exploration|migration-trial|snapshots|late-fault|few-users|isolation|databases|recovery)\./,
-  /\/(test\/(e2e|faults|restores|backups|declared-services)|sim|init\/trial)\b/,
-]
-
 /** A long file at the end would leave the other workers idle. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rankOf = ({ moduleId }: TestSpecification): number =>
-      [...longest, /./].findIndex((pattern) => pattern.test(moduleId))
-    return (await super.sort(files)).toSorted((a, b) => rankOf(a) - rankOf(b))
+    const durations = readDurations()
+    const seconds = ({ moduleId }: TestSpecification): number =>
+      secondsOfFile(relative(".", moduleId), durations)
+    return files.toSorted((a, b) => seconds(b) - seconds(a))
   }
 }
 
@@ -88,10 +80,11 @@ export default defineConfig({
         project(name, {
           include: [`test/${name}/**/*.suite.test.ts`],
           // The files of the AWS suite mostly wait, and each has its own emulator.
-          ...(waitingSuites.includes(name) ? suite : alone(index + 1, name === "aws" ? 4 : 1)),
+          ...alone(index + 1, name === "aws" ? 4 : 1),
         }),
       ),
     ],
+    globalSetup: ["test/support/shared-engine-setup.ts"],
     setupFiles: ["src/testing/property-seed.ts"],
     // The tests start hundreds of Node processes, which would each compile the same modules.
     env: { NODE_COMPILE_CACHE: resolve("node_modules/.cache/compiled") },

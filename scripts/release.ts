@@ -1,5 +1,5 @@
 // Builds the tarball, the images, the Helm chart and their checksums. It publishes nothing.
-// node scripts/release.ts [--out FOLDER] [--engine SOCKET]
+// node scripts/release.ts [--out FOLDER] [--engine SOCKET] [--results FOLDER]
 
 import { execFileSync } from "node:child_process"
 import { createWriteStream, existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs"
@@ -12,9 +12,13 @@ import { callEngine, open } from "../src/providers/containers/wire.ts"
 import { startEngine } from "../src/tools/containers/own-engine.ts"
 import { removeFolder, temporaryFolder } from "../src/tools/demo/leftovers.ts"
 import { fetchedPrograms } from "../test/support/fetched.ts"
+import { allJobs } from "./jobs/jobs.ts"
+import { readResults, resultsFolderOf, unproven } from "./jobs/results.ts"
 
 const [number = "", commit] = version.split("+")
-const { values: options } = parseArgs({ options: { out: { type: "string" }, engine: { type: "string" } } })
+const { values: options } = parseArgs({
+  options: { out: { type: "string" }, engine: { type: "string" }, results: { type: "string" } },
+})
 const out = resolve(options.out ?? `release/${number}`)
 const helm = [join(fetchedPrograms("helm", "IMMUNITY_HELM"), "helm")].find(existsSync) ?? "helm"
 
@@ -29,6 +33,7 @@ await release().catch((error: unknown) => {
 async function release(): Promise<void> {
   if (commit === undefined || run("git", "status", "--porcelain") !== "")
     throw new Error("a release is built from a commit; commit or remove the changes that git status lists")
+  requireCompleteRun(run("git", "rev-parse", "HEAD"))
   if (existsSync(out) && readdirSync(out).length > 0)
     throw new Error(`${out} is not empty; remove it, or choose another folder with --out`)
   mkdirSync(out, { recursive: true })
@@ -39,6 +44,15 @@ async function release(): Promise<void> {
   const sums = execFileSync("sha256sum", readdirSync(out).toSorted(), { cwd: out, encoding: "utf8" })
   writeFileSync(join(out, "SHA256SUMS"), sums)
   process.stdout.write(`Immunity ${version} is in ${out}:\n${sums}`)
+}
+
+function requireCompleteRun(head: string): void {
+  const results = readResults(options.results ?? resultsFolderOf(head))
+  const missing = unproven(allJobs(), results, head)
+  if (missing.length > 0)
+    throw new Error(
+      `${missing.length} test jobs have not passed on this commit, such as "${missing[0]?.name}"; run npm run suite -- all`,
+    )
 }
 
 /** Helm names the file after the chart's own version, which could be taken for that of the package. */

@@ -55,3 +55,9 @@ export const suites: Menu = {
   },
   fuzz: { about: "The router's parser, compared with llhttp", run: ["conformance/fuzz.ts"] },
 }
+
+/** The entries of `npm run suite` that choose among the tests of all suites. */
+export const runs: Menu = {
+  ci: { about: "What CI runs for a commit: a fixed part, and a share of the rest", run: ["scripts/ci.ts"] },
+  all: { about: "Every test; continues after an interruption", run: ["scripts/complete-run.ts"] },
+}

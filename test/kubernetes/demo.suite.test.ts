@@ -8,6 +8,7 @@ import { becomesTrue, until } from "../../src/testing/wait.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { expectDemo } from "../demo/run-demo.ts"
 import { clusterObstacle, type RealCluster, realCluster } from "../support/kubernetes.ts"
+import { inPart } from "../support/part.ts"
 import { leftIn, openNamespace } from "./place.ts"
 
 const back = { outcome: "rolled-back", locked: true, quarantined: true }
@@ -54,7 +55,7 @@ describe.skipIf(clusterObstacle() !== undefined)("the demo with pods, all in one
   let namespace: Awaited<ReturnType<typeof openNamespace>>
 
   beforeAll(async () => {
-    dir = temporaryFolder("immunity-on-kubernetes")
+    dir = temporaryFolder("immunity-pods")
     cluster = await realCluster()
     assert(cluster)
     chmodSync(dir, agentFolderMode())
@@ -67,7 +68,7 @@ describe.skipIf(clusterObstacle() !== undefined)("the demo with pods, all in one
     removeFolder(dir)
   })
 
-  for (const kind of kinds)
+  for (const kind of inPart(kinds))
     it(`ends as ${kind.ends.outcome} with ${kind.args.join(" ")}, and leaves nothing`, async () => {
       const { own, flags } = namespace
       await expectDemo(kind, flags(own.kubeconfig))

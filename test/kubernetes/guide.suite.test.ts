@@ -143,7 +143,7 @@ async function follow(place: Place): Promise<void> {
 }
 
 it(`the commands of ${page} print what the page shows`, async ({ skip }) => {
-  const dir = temporaryFolder("immunity-kubernetes-guide")
+  const dir = temporaryFolder("immunity-guide")
   const cluster = await realCluster()
   const registry = cluster && (await realRegistry(dir))
   const engine = registry && (await startEngine(join(dir, "engine")))

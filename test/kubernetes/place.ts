@@ -22,7 +22,7 @@ export async function onCluster(
 ): Promise<void> {
   const cluster = await realCluster(options)
   if (!cluster) return skip("no Kubernetes cluster can run here")
-  const dir = temporaryFolder("immunity-on-kubernetes")
+  const dir = temporaryFolder("immunity-pods")
   chmodSync(dir, agentFolderMode())
   try {
     await act(cluster, dir)

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs"
 import type { Command } from "commander"
 import { expect, it } from "vitest"
 import { benchmarks } from "../../scripts/benchmarks.ts"
-import { suites } from "../../scripts/suites.ts"
+import { runs, suites } from "../../scripts/suites.ts"
 import { createProgram } from "../../src/cli/program.ts"
 import { blocks, pages, proseOf } from "./pages.ts"
 
@@ -85,7 +85,7 @@ it("no block of commands escapes the check for lack of a language", () => {
 
 it("every npm script, suite and benchmark that the pages name exists", () => {
   const { scripts } = JSON.parse(readFileSync("package.json", "utf8"))
-  const menus = { suite: [...Object.keys(suites), "all"], bench: Object.keys(benchmarks) }
+  const menus = { suite: Object.keys({ ...suites, ...runs }), bench: Object.keys(benchmarks) }
   const named = [...shellLines, ...mentions].flatMap(({ file, line }) =>
     [...line.matchAll(/\bnpm run (?:--silent )?([a-z:-]+)(?![\w:-])(?: -- ([a-z-]+))?/g)].map(
       ([, script = "", entry]) => ({ file, script, entry }),

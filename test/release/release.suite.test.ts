@@ -4,6 +4,8 @@ import { join, resolve } from "node:path"
 import { promisify } from "node:util"
 import { expect, it, onTestFinished } from "vitest"
 import { parse } from "yaml"
+import { allJobs } from "../../scripts/jobs/jobs.ts"
+import { saveResult } from "../../scripts/jobs/results.ts"
 import { startEngine } from "../../src/tools/containers/own-engine.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { fetchedPrograms } from "../support/fetched.ts"
@@ -22,7 +24,15 @@ it("a release has a tarball, images and a chart of this commit, and their checks
   if ("impossible" in engine) return skip(engine.impossible)
   onTestFinished(() => engine.close())
   const out = join(dir, "out")
-  progress((await run("node", [resolve("scripts/release.ts"), "--out", out])).stdout)
+  // This test is itself a part of the complete run, so it supplies that run's results.
+  const results = join(dir, "results")
+  const release = () => run("node", [resolve("scripts/release.ts"), "--out", out, "--results", results])
+  const head = (await run("git", ["rev-parse", "HEAD"])).stdout.trim()
+  await expect(release()).rejects.toThrow("have not passed on this commit")
+  expect(existsSync(out)).toBe(false)
+  for (const { name } of allJobs())
+    saveResult(results, { job: name, commit: head, outcome: "passed", seconds: 1, files: {} })
+  progress((await release()).stdout)
 
   const output = async (file: string, ...args: readonly string[]) =>
     (await run(file, args, { cwd: out, env: engine.env })).stdout.trim()
@@ -31,7 +41,7 @@ it("a release has a tarball, images and a chart of this commit, and their checks
   expect((await output("sha256sum", "--check", "SHA256SUMS")).split("\n")).toEqual(
     [tarball, chart, ...images].map((name) => `${name}: OK`),
   )
-  const commit = (await run("git", ["rev-parse", "HEAD"])).stdout.slice(0, 7)
+  const commit = head.slice(0, 7)
   expect(await output("tar", "-xOf", tarball, "package/dist/src/commit")).toBe(commit)
   expect(parse(await output(helm, "show", "chart", chart))).toMatchObject({ appVersion: version })
 

@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process"
 import { join } from "node:path"
 import { expect, it } from "vitest"
 import { removeFolder } from "../../src/tools/demo/leftovers.ts"
+import { releasedCommits } from "../golden/exchanges/recordings.ts"
 import { createWorkspace } from "../service/workspace.ts"
 import { buildCommit, hasCommit } from "../support/build-commit.ts"
 import { progress, step } from "../support/steps.ts"
@@ -10,8 +11,7 @@ import { Installation } from "./installation.ts"
 
 // Flags: --from COMMIT,COMMIT, and --rate 50 in requests per second.
 
-/** Add the commit of every release. */
-const released = ["9769001", "73b371d", "a87d8e2", "42252ea", "ebfbc7d9"]
+const released: readonly string[] = releasedCommits
 const chosen = suiteOption("from")?.split(",")
 
 it.for(chosen ?? [...released, ...lastPublished()])(

@@ -1,0 +1,73 @@
+// Runs every job that has no result for this commit yet. `npm run release` requires that all have passed.
+import { existsSync } from "node:fs"
+import { Command } from "commander"
+import { exit } from "../src/lib/exit.ts"
+import { readDurations, writeDurations } from "./jobs/durations.ts"
+import { testedCommit } from "./jobs/history.ts"
+import { allJobs } from "./jobs/jobs.ts"
+import { prepareMachine } from "./jobs/machine.ts"
+import { asMinutes, printResult, printSummary } from "./jobs/report.ts"
+import { type Result, readResults, resultsFolderOf, unfinished, unproven } from "./jobs/results.ts"
+import { runJobs } from "./jobs/run-jobs.ts"
+import { estimateSeconds } from "./jobs/schedule.ts"
+
+const program = new Command("npm run suite -- all")
+  .argument("[words...]", "run only the jobs whose names contain one of these")
+  .option("--record", "write the durations of the jobs that passed to test/durations.json")
+  .parse()
+
+const jobs = allJobs()
+const words = program.args
+for (const word of words)
+  if (!jobs.some(({ name }) => name.includes(word)))
+    program.error(`No job has "${word}" in its name. Give a part of a path, such as test/backups.`, {
+      exitCode: exit.usage,
+    })
+const chosen = jobs.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)))
+const commit = testedCommit()
+const folder = resultsFolderOf(commit)
+process.exitCode = await run()
+
+async function run(): Promise<number> {
+  // Uncommitted changes may differ from those of an earlier run.
+  const remaining = commit.endsWith(".modified") ? chosen : unfinished(chosen, readResults(folder), commit)
+  console.log(
+    `${remaining.length} of ${chosen.length} jobs are left for ${commit}, which take about ${asMinutes(estimateSeconds(remaining))}.`,
+  )
+  using machine = prepareMachine(remaining)
+  await runJobs(remaining, {
+    ...machine,
+    folder,
+    commit: testedCommit,
+    onResult: (result) => printResult(folder, result),
+  })
+  if (machine.interruption.aborted) {
+    console.log(`Interrupted. The results so far are in ${folder}; run the same command to continue.`)
+    return exit.interrupted
+  }
+
+  const results = readResults(folder).filter(({ job }) => chosen.some(({ name }) => name === job))
+  if (program.opts().record) record(results)
+  const code = printSummary(folder, results, [
+    `The results are in ${folder}. A failed job is not run again for this commit while its result is there.`,
+  ])
+  if (code !== exit.ok || unproven(chosen, results, commit).length === 0) return code
+  console.log(
+    "The checkout changed during the run, so some results are not of this commit. Run the command again.",
+  )
+  return exit.broken
+}
+
+/** Also drops the entries of jobs and files that no longer exist. */
+function record(results: readonly Result[]): void {
+  const passed = results.filter(({ outcome }) => outcome === "passed")
+  const mainFiles = passed.find(({ job }) => job === "npm test")?.files
+  const isJob = (name: string): boolean => jobs.some((job) => job.name === name)
+  writeDurations(
+    Object.fromEntries([
+      ...Object.entries(readDurations()).filter(([name]) => isJob(name) || (!mainFiles && existsSync(name))),
+      ...Object.entries(mainFiles ?? {}).map(([file, { seconds }]) => [file, seconds]),
+      ...passed.map(({ job, seconds }) => [job, seconds]),
+    ]),
+  )
+}

@@ -1,0 +1,105 @@
+import { globSync } from "node:fs"
+import { faults } from "../../test/faults/campaign/list.ts"
+import { releasedCommits } from "../../test/golden/exchanges/recordings.ts"
+import { suites } from "../suites.ts"
+import { assumedSeconds, type Durations, readDurations } from "./durations.ts"
+import { type Demands, type Job, workerCount } from "./job.ts"
+
+const upgrade = "test/upgrade/upgrade.suite.test.ts"
+const campaign = "test/faults/campaign/main.ts"
+
+/** The fixed part of CI. */
+const always = [
+  "npm test",
+  "test/first-server/first-server.suite.test.ts",
+  `${upgrade} --from ${releasedCommits.at(-1)}`,
+]
+
+const never = [
+  // It needs definitions from other projects, which no package provides.
+  "test/analyze/crds.suite.test.ts",
+  // The full campaign takes hours. CI runs each fault with fewer repetitions.
+  campaign,
+]
+
+const parts = (count: number): readonly string[] =>
+  Array.from({ length: count }, (_, index) => `--part ${index + 1}/${count}`)
+
+/** The flags of each job of a file that has several. Divide a file when it takes more than about 15 minutes. */
+const divided: Readonly<Record<string, readonly string[]>> = {
+  [upgrade]: releasedCommits.map((commit) => `--from ${commit}`),
+  [campaign]: ["", ...faults.map(({ id }) => `--quick --only ${id}`)],
+  "test/install/install.suite.test.ts": ["--source tarball", "--source git"],
+  "test/apps/apps.suite.test.ts": parts(3),
+  "test/apps/ordinary.suite.test.ts": parts(5),
+  "test/migrations/migrations.suite.test.ts": parts(3),
+  "test/kubernetes/demo.suite.test.ts": parts(3),
+  "test/replay/replay.suite.test.ts": parts(6),
+  "test/e2e/services.system.test.ts": parts(2),
+}
+
+/** By suite, or by the end of a file's name. Any other job occupies one worker. */
+const demands: Readonly<Record<string, Demands>> = {
+  browser: { workers: 1, usesBrowser: true },
+  system: { workers: 1, addsInterfaces: true },
+  install: { workers: 1, usesBrowser: true },
+  guide: { workers: 1, usesBrowser: true },
+  dashboard: { workers: 1, usesBrowser: true },
+  frontends: { workers: 2, usesBrowser: true },
+  demo: { workers: 1, usesBrowser: true, addsInterfaces: true },
+  apps: { workers: 2, usesBrowser: true, addsInterfaces: true },
+  "first-server": { workers: 1, addsInterfaces: true },
+  hosts: { workers: 1, addsInterfaces: true },
+  image: { workers: 1, addsInterfaces: true },
+  release: { workers: 1, addsInterfaces: true },
+  faults: { workers: 1, addsInterfaces: true },
+  kubernetes: { workers: 2, addsInterfaces: true, exclusive: "kube-proxy's rules" },
+  "keep-alive": { workers: 2 },
+  enumerate: { workers: 2 },
+  mutants: { workers: 2 },
+}
+
+/** Every test of this checkout, as jobs. */
+export function allJobs(durations: Durations = readDurations()): readonly Job[] {
+  const described = (name: string, file: string) =>
+    ({
+      name,
+      file,
+      inCi: always.includes(name) ? "always" : never.includes(name) ? "never" : "in-turn",
+      seconds: durations[name] ?? assumedSeconds(file),
+    }) as const
+
+  const jobsOf = (file: string, group: string, runner: readonly string[]): readonly Job[] =>
+    (divided[file] ?? [""]).map((flags) => {
+      const name = `${file} ${flags}`.trim()
+      const suite = ["browser", "system"].includes(group) ? suites.extended : suites[group]
+      return {
+        ...described(name, file),
+        ...(demands[group] ?? { workers: 1 }),
+        command: [process.execPath, ...runner, ...name.split(" ")],
+        needs: suite?.needs ?? [],
+      }
+    })
+
+  const files = globSync(
+    "{src,web,sim,conformance,test}/**/*.{slow,browser,system,cluster,suite}.test.{ts,tsx}",
+  )
+  const scripts = Object.entries(suites).filter(([, { run }]) => run[0] !== "scripts/test.ts")
+  return [
+    // It leaves one worker for the journey, which is longer and mostly waits.
+    {
+      ...described("npm test", "package.json"),
+      command: ["npm", "test"],
+      needs: [],
+      workers: workerCount - 1,
+    },
+    ...files.toSorted().flatMap((file) => jobsOf(file, groupOf(file), ["scripts/test.ts"])),
+    ...scripts.flatMap(([name, { run }]) => jobsOf(run[0] ?? "", name, [])),
+  ]
+}
+
+/** The suite of a file, or else the end of its name. */
+function groupOf(file: string): string {
+  const suffix = file.split(".").at(-3) ?? ""
+  return suffix === "cluster" ? "kubernetes" : suffix === "suite" ? (file.split("/")[1] ?? "") : suffix
+}

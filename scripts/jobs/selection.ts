@@ -1,0 +1,96 @@
+import { hash } from "node:crypto"
+import { dirname } from "node:path"
+import type { Job } from "./job.ts"
+import { estimateSeconds } from "./schedule.ts"
+
+/** The time for jobs. Installing their programs on a bare machine takes about five minutes more. */
+export const budgetSeconds = 50 * 60
+
+/** The rotation leaves at least this much of the budget to the tests of changed folders. */
+const secondsForChanges = 6 * 60
+
+/** The rotation has this many turns, and gets more only when they no longer fit into the budget. */
+const fewestTurns = 20
+
+export type Commit = {
+  /** The number of commits up to this one. */
+  readonly number: number
+  /** The files that recent commits changed, the newest first. */
+  readonly changedFiles: readonly string[]
+}
+
+export type Selection = {
+  readonly fixed: readonly Job[]
+  readonly changed: readonly Job[]
+  readonly rotating: readonly Job[]
+  /** Each job of the rotation is chosen within this many consecutive commits. */
+  readonly turnCount: number
+}
+
+/** Chooses the jobs of a commit. The same jobs and commit always give the same selection. */
+export function select(jobs: readonly Job[], { number, changedFiles }: Commit): Selection {
+  const fixed = jobs.filter(({ inCi }) => inCi === "always")
+  const others = jobs.filter(({ inCi }) => inCi === "in-turn")
+  const turns = divideIntoTurns(others, fixed)
+  const first = number % turns.length
+  const [turn = [], ...laterTurns] = [...turns.slice(first), ...turns.slice(0, first)]
+
+  // The commit's own turn is certain, so that many changes cannot keep a job from ever running.
+  const chosen = new Set([...fixed, ...turn])
+  const related = relatedTo(changedFiles, others)
+  for (const job of [...related, ...laterTurns.flat()])
+    if (!chosen.has(job) && estimateSeconds([...chosen, job]) <= budgetSeconds) chosen.add(job)
+  return {
+    fixed,
+    changed: related.filter((job) => chosen.has(job)),
+    rotating: others.filter((job) => chosen.has(job) && !related.includes(job)),
+    turnCount: turns.length,
+  }
+}
+
+/**
+ * Cuts the jobs into turns of about equal work. They are ordered by a hash of their names, which mixes the kinds of
+ * jobs, and lets a new test or a new duration move only the jobs at the edges of a turn.
+ */
+function divideIntoTurns(jobs: readonly Job[], fixed: readonly Job[]): readonly (readonly Job[])[] {
+  const ring = jobs
+    .map((job) => ({ job, place: hash("sha1", job.name) }))
+    .toSorted((a, b) => (a.place < b.place ? -1 : 1))
+    .map(({ job }) => job)
+  const work = ({ seconds, workers }: Job): number => Math.max(seconds, 1) * workers
+  const total = ring.reduce((sum, job) => sum + work(job), 0)
+  const fits = (some: readonly Job[]): boolean =>
+    estimateSeconds([...fixed, ...some]) <= budgetSeconds - secondsForChanges
+  // More turns do not help a job that is too long by itself.
+  const tooLong = new Set(ring.filter((job) => !fits([job])))
+  for (let count = fewestTurns; ; count++) {
+    const turns = Array.from({ length: count }, (): Job[] => [])
+    let before = 0
+    for (const job of ring) {
+      turns[Math.floor(((before + work(job) / 2) / total) * count)]?.push(job)
+      before += work(job)
+    }
+    if (turns.every((turn) => turn.length < 2 || fits(turn.filter((job) => !tooLong.has(job))))) return turns
+  }
+}
+
+/**
+ * The jobs that test changed files, the closest first: the file itself, the tests in or below its folder, and those
+ * with the name of one of its folders in their path, such as `test/backups` for `src/backup`.
+ */
+function relatedTo(changedFiles: readonly string[], jobs: readonly Job[]): readonly Job[] {
+  const folders = [...new Set(changedFiles.map(dirname))]
+  const nested = folders.filter((folder) => folder.includes("/") || !["src", "test"].includes(folder))
+  const names = new Set(folders.flatMap((folder) => folder.split("/").slice(1).toReversed()))
+  const withName = (name: string): readonly Job[] => {
+    const word = new RegExp(`^[^.]*[/-]${RegExp.escape(name)}s?\\b`)
+    return jobs.filter(({ file }) => word.test(file))
+  }
+  return [
+    ...new Set([
+      ...changedFiles.flatMap((changed) => jobs.filter(({ file }) => file === changed)),
+      ...nested.flatMap((folder) => jobs.filter(({ file }) => file.startsWith(`${folder}/`))),
+      ...[...names].flatMap(withName),
+    ]),
+  ]
+}

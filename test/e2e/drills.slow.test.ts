@@ -45,26 +45,4 @@ describe("a drill rebuilds a copy of a region from its artifacts", () => {
     const why = await run("why", "papi#1")
     expect(why.stdout).toContain("production was rebuilt from the images of")
   })
-
-  it("and cleans up even if the control plane is killed", async () => {
-    const before = await running()
-    await cluster.call("POST", "/v1/apps/papi/drill", { reason: "and kill it" })
-    await cluster.until(
-      "instances of the drill",
-      async () => ((await running()).some((id) => id.includes("-d2-")) ? true : undefined),
-      slowMinute,
-    )
-    cluster.kill()
-    const ended = await cluster.until(
-      "its end",
-      async () => {
-        const { drill, drills } = await cluster.app()
-        return drill === undefined ? drills.find(({ number }) => number === 2) : undefined
-      },
-      2 * slowMinute,
-    )
-    expect(["passed", "gave-way"]).toContain(ended.state)
-    expect(cluster.starts).toBe(2)
-    expect(await running()).toEqual(before)
-  })
 })

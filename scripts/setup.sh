@@ -107,6 +107,7 @@ if [ "$what" = tests ]; then
   [ -x /usr/sbin/apache2 ] || missing="$missing apache2-bin"
   command -v php >/dev/null 2>&1 || missing="$missing php-cli"
   command -v restic >/dev/null 2>&1 || missing="$missing restic"
+  command -v xz >/dev/null 2>&1 || missing="$missing xz-utils"
   [ -x /usr/sbin/sshd ] || missing="$missing openssh-server"
   command -v pebble >/dev/null 2>&1 || missing="$missing pebble"
   command -v openssl >/dev/null 2>&1 || missing="$missing openssl"

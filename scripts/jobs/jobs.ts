@@ -11,7 +11,7 @@ const campaign = "test/faults/campaign/main.ts"
 /** The fixed part of CI. */
 const always = [
   "npm test",
-  "test/first-server/first-server.suite.test.ts",
+  "test/first-server/journey.suite.test.ts",
   `${upgrade} --from ${releasedCommits.at(-1)}`,
 ]
 

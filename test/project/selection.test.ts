@@ -31,7 +31,7 @@ describe("the jobs of this checkout", () => {
   it("have npm test, the journey and the upgrade from the newest release as their fixed part", () => {
     expect(namesOf(select(jobs, { number: 1, changedFiles: [] }).fixed)).toEqual([
       "npm test",
-      "test/first-server/first-server.suite.test.ts",
+      "test/first-server/journey.suite.test.ts",
       `test/upgrade/upgrade.suite.test.ts --from ${releasedCommits.at(-1)}`,
     ])
   })

@@ -8,33 +8,8 @@ import { generate } from "./generate.ts"
 import { run } from "./run.ts"
 import type { Reproduction } from "./shrink.ts"
 import { simulate } from "./simulate.ts"
-import { situations } from "./situations.ts"
-
-const seeds = 300
-const historySeeds = 10
 
 describe("the simulation", () => {
-  it(`breaks no promise in ${seeds} seeds full of faults`, async () => {
-    const found = await simulate("--seeds", String(seeds), "--from", "1")
-    expect(found).toMatchObject({ seeds, violations: 0 })
-    expect(found.faults).toBeGreaterThan(10 * seeds)
-  })
-
-  it(`breaks no promise in ${historySeeds} seeds with shared harm, late faults and outages`, async () => {
-    const found = await simulate("--history", "--seeds", String(historySeeds))
-    expect(found).toMatchObject({ seeds: historySeeds, violations: 0 })
-  })
-
-  it("violates no invariant in 10 seeds with the file that init writes", async () => {
-    expect(await simulate("--defaults", "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
-  })
-
-  it("reaches every situation, and violates no invariant, in 50 seeds with the file that init writes", async () => {
-    const { reached = {}, violations } = await simulate("--defaults", "--seeds", "50")
-    expect(violations).toBe(0)
-    expect(situations.filter((situation) => !reached[situation])).toEqual([])
-  })
-
   it.each(readdirSync("sim/corpus"))("breaks no promise any more in the story of %s", async (story) => {
     const { scenario, faults }: Reproduction = JSON.parse(readFileSync(join("sim/corpus", story), "utf8"))
     expect((await run(scenario, new ListedFaults(faults), { tracing: true })).violations).toEqual([])

@@ -118,7 +118,7 @@ describe("the schedule", () => {
 
 it("the duration of a file is its own, the sum of its parts, or an assumed one", () => {
   const durations = { "a.test.ts": 3, "b.test.ts --part 1/2": 4, "b.test.ts --part 2/2": 5 }
-  expect(["a", "b", "c"].map((name) => secondsOfFile(`${name}.test.ts`, durations))).toEqual([3, 9, 90])
+  expect(["a", "b", "c"].map((name) => secondsOfFile(`${name}.test.ts`, durations))).toEqual([3, 9, 180])
 })
 
 it("the record of durations has only numbers of seconds", () => {

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto"
 import { dirname } from "node:path"
 import type { Job } from "./job.ts"
-import { estimateSeconds } from "./schedule.ts"
+import { estimateSeconds, inStartingOrder } from "./schedule.ts"
 
 /** The time for jobs. Installing their programs on a bare machine takes about five minutes more. */
 export const budgetSeconds = 50 * 60
@@ -32,8 +32,7 @@ export function select(jobs: readonly Job[], { number, changedFiles }: Commit): 
   const fixed = jobs.filter(({ inCi }) => inCi === "always")
   const others = jobs.filter(({ inCi }) => inCi === "in-turn")
   const turns = divideIntoTurns(others, fixed)
-  const first = number % turns.length
-  const [turn = [], ...laterTurns] = [...turns.slice(first), ...turns.slice(0, first)]
+  const [turn = [], ...laterTurns] = startingAt(number, turns)
 
   // The commit's own turn is certain, so that many changes cannot keep a job from ever running.
   const chosen = new Set([...fixed, ...turn])
@@ -49,29 +48,30 @@ export function select(jobs: readonly Job[], { number, changedFiles }: Commit): 
 }
 
 /**
- * Cuts the jobs into turns of about equal work. They are ordered by a hash of their names, which mixes the kinds of
- * jobs, and lets a new test or a new duration move only the jobs at the edges of a turn.
+ * Gives each job the turn that a hash of its name points to, or the next one that has room. A new test or a new
+ * duration therefore moves few other jobs. The largest jobs choose first.
  */
-function divideIntoTurns(jobs: readonly Job[], fixed: readonly Job[]): readonly (readonly Job[])[] {
-  const ring = jobs
-    .map((job) => ({ job, place: hash("sha1", job.name) }))
-    .toSorted((a, b) => (a.place < b.place ? -1 : 1))
-    .map(({ job }) => job)
-  const work = ({ seconds, workers }: Job): number => Math.max(seconds, 1) * workers
-  const total = ring.reduce((sum, job) => sum + work(job), 0)
-  const fits = (some: readonly Job[]): boolean =>
-    estimateSeconds([...fixed, ...some]) <= budgetSeconds - secondsForChanges
-  // More turns do not help a job that is too long by itself.
-  const tooLong = new Set(ring.filter((job) => !fits([job])))
-  for (let count = fewestTurns; ; count++) {
-    const turns = Array.from({ length: count }, (): Job[] => [])
-    let before = 0
-    for (const job of ring) {
-      turns[Math.floor(((before + work(job) / 2) / total) * count)]?.push(job)
-      before += work(job)
-    }
-    if (turns.every((turn) => turn.length < 2 || fits(turn.filter((job) => !tooLong.has(job))))) return turns
+function divideIntoTurns(
+  jobs: readonly Job[],
+  fixed: readonly Job[],
+  count = fewestTurns,
+): readonly (readonly Job[])[] {
+  const turns = Array.from({ length: count }, (): Job[] => [])
+  // A job that is too long by itself gets an empty turn.
+  const hasRoom = (turn: readonly Job[], job: Job): boolean =>
+    turn.length === 0 || estimateSeconds([...fixed, ...turn, job]) <= budgetSeconds - secondsForChanges
+  for (const job of inStartingOrder(jobs).toSorted((a, b) => b.seconds * b.workers - a.seconds * a.workers)) {
+    const preferred = hash("sha1", job.name, "buffer").readUInt32BE()
+    const turn = startingAt(preferred, turns).find((one) => hasRoom(one, job))
+    if (!turn) return divideIntoTurns(jobs, fixed, count + 1)
+    turn.push(job)
   }
+  return turns
+}
+
+function startingAt<T>(position: number, ring: readonly T[]): readonly T[] {
+  const first = position % ring.length
+  return [...ring.slice(first), ...ring.slice(0, first)]
 }
 
 /**

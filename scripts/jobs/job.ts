@@ -3,7 +3,7 @@ export const workerCount = 4
 
 /** What a job takes from the machine while it runs. */
 export type Demands = {
-  /** How many of the workers it occupies. */
+  /** How many of the workers it occupies, which also sets its share of the CPU. */
   readonly workers: number
   /** Chromium aborts its requests when a network interface appears, so it must not run beside `addsInterfaces`. */
   readonly usesBrowser?: boolean

@@ -3,7 +3,7 @@ import { faults } from "../../test/faults/campaign/list.ts"
 import { releasedCommits } from "../../test/golden/exchanges/recordings.ts"
 import { suites } from "../suites.ts"
 import { assumedSeconds, type Durations, readDurations } from "./durations.ts"
-import { type Demands, type Job, workerCount } from "./job.ts"
+import type { Demands, Job } from "./job.ts"
 
 const upgrade = "test/upgrade/upgrade.suite.test.ts"
 const campaign = "test/faults/campaign/main.ts"
@@ -38,7 +38,7 @@ const divided: Readonly<Record<string, readonly string[]>> = {
   "test/e2e/services.system.test.ts": parts(2),
 }
 
-/** By suite, or by the end of a file's name. Any other job occupies one worker. */
+/** By file, by suite, or by the end of a file's name. Any other job occupies one worker. */
 const demands: Readonly<Record<string, Demands>> = {
   browser: { workers: 1, usesBrowser: true },
   system: { workers: 1, addsInterfaces: true },
@@ -48,7 +48,9 @@ const demands: Readonly<Record<string, Demands>> = {
   frontends: { workers: 2, usesBrowser: true },
   demo: { workers: 1, usesBrowser: true, addsInterfaces: true },
   apps: { workers: 2, usesBrowser: true, addsInterfaces: true },
-  "first-server": { workers: 1, addsInterfaces: true },
+  // Its users repeat an action that a new interface has aborted.
+  "test/apps/ordinary.suite.test.ts": { workers: 2, addsInterfaces: true },
+  "first-server": { workers: 2, addsInterfaces: true },
   hosts: { workers: 1, addsInterfaces: true },
   image: { workers: 1, addsInterfaces: true },
   release: { workers: 1, addsInterfaces: true },
@@ -75,7 +77,7 @@ export function allJobs(durations: Durations = readDurations()): readonly Job[] 
       const suite = ["browser", "system"].includes(group) ? suites.extended : suites[group]
       return {
         ...described(name, file),
-        ...(demands[group] ?? { workers: 1 }),
+        ...(demands[file] ?? demands[group] ?? { workers: 1 }),
         command: [process.execPath, ...runner, ...name.split(" ")],
         needs: suite?.needs ?? [],
       }
@@ -86,12 +88,12 @@ export function allJobs(durations: Durations = readDurations()): readonly Job[] 
   )
   const scripts = Object.entries(suites).filter(([, { run }]) => run[0] !== "scripts/test.ts")
   return [
-    // It leaves one worker for the journey, which is longer and mostly waits.
+    // It runs beside the journey.
     {
       ...described("npm test", "package.json"),
       command: ["npm", "test"],
       needs: [],
-      workers: workerCount - 1,
+      workers: 2,
     },
     ...files.toSorted().flatMap((file) => jobsOf(file, groupOf(file), ["scripts/test.ts"])),
     ...scripts.flatMap(([name, { run }]) => jobsOf(run[0] ?? "", name, [])),

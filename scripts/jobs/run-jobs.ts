@@ -5,6 +5,7 @@ import { resolve } from "node:path"
 import { exit } from "../../src/lib/exit.ts"
 import { becomesTrue } from "../../src/testing/wait.ts"
 import { kill } from "../../src/tools/demo/on-interruption.ts"
+import { withCpuShare } from "./cpu-share.ts"
 import { type Job, workerCount } from "./job.ts"
 import { pathOf, type Result, saveResult } from "./results.ts"
 import { inStartingOrder, nextJob } from "./schedule.ts"
@@ -64,7 +65,8 @@ async function runJob(job: Job, worker: number, stop: AbortSignal, options: RunO
   const startedAt = performance.now()
   const env = { ...options.env, IMMUNITY_TEST_WORKER: String(worker), IMMUNITY_TEST_REPORT: report }
   rmSync(report, { force: true })
-  const code = await runInProcessGroup(job.command, env, `${path}.log`, stop)
+  await using share = withCpuShare(job)
+  const code = await runInProcessGroup(share.command, env, `${path}.log`, stop)
   const files = existsSync(report) ? JSON.parse(readFileSync(report, "utf8")) : {}
   rmSync(report, { force: true })
   return {

@@ -78,9 +78,6 @@ async function powerOn(root: string, name: string, network: Network): Promise<()
   const cgroup = join(cgroups ?? "", name)
   mkdirSync(cgroup)
   const all = [cgroup, ...createVersion1Cgroups(name)]
-  // The scheduler would give the whole machine as much CPU time as one process of another test.
-  for (const [file, weight] of Object.entries({ "cpu.shares": "4096", "cpu.weight": "400" }))
-    for (const path of all.map((one) => join(one, file)).filter(existsSync)) writeFileSync(path, weight)
   const nspawn = [
     ...["systemd-nspawn", "--register=no", "--keep-unit", "--console=pipe", "--resolv-conf=off"],
     ...[`--directory=${root}`, `--machine=${name}`, `--network-namespace-path=/run/netns/${name}`],

@@ -14,8 +14,10 @@ export function writeDurations(durations: Durations): void {
 }
 
 /** A new file counts as a long one until it is measured, so that it starts early and has room in the budget. */
-export const assumedSeconds = (file: string): number =>
-  /\.test\.tsx?$/.test(file) && !/\.(suite|cluster)\./.test(file) ? 180 : 600
+export function assumedSeconds(file: string): number {
+  if (/\.(suite|cluster)\.test\./.test(file)) return 600
+  return /\.test\.tsx?$/.test(file) ? 180 : 300
+}
 
 /** The duration of a whole file, which may be recorded in parts. */
 export function secondsOfFile(file: string, durations: Durations): number {

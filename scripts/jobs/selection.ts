@@ -3,11 +3,11 @@ import { dirname } from "node:path"
 import type { Job } from "./job.ts"
 import { estimateSeconds, inStartingOrder } from "./schedule.ts"
 
-/** The time for jobs. Installing their programs on a bare machine takes about five minutes more. */
-export const budgetSeconds = 50 * 60
+/** The time for jobs. Installing their programs on a bare machine takes a few minutes more. */
+export const budgetSeconds = 52 * 60
 
 /** The rotation leaves at least this much of the budget to the tests of changed folders. */
-const secondsForChanges = 6 * 60
+const secondsForChanges = 4 * 60
 
 /** The rotation has this many turns, and gets more only when they no longer fit into the budget. */
 const fewestTurns = 20

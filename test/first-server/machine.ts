@@ -1,10 +1,11 @@
 // An empty Debian that boots its own systemd, in a container with its own network.
-import { execFile, spawn } from "node:child_process"
+import { execFile, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import { promisify } from "node:util"
 import { until } from "../../src/testing/wait.ts"
+import { onInterruption } from "../../src/tools/demo/on-interruption.ts"
 import { cgroups, createVersion1Cgroups, removeCgroup } from "../support/cgroups.ts"
 import { fetchedPrograms } from "../support/fetched.ts"
 import type { Network } from "./network.ts"
@@ -41,6 +42,7 @@ export async function bootMachine(root: string, network: Network) {
   const ip = (command: string) => run("ip", command.split(" "))
   await ip(`netns add ${name}`)
   cleanup.defer(async () => void (await ip(`netns delete ${name}`)))
+  cleanup.defer(onInterruption(() => spawnSync("ip", ["netns", "delete", name])))
   await ip(`link add ${network.bridge}v up master ${network.bridge} type veth peer eth0 netns ${name}`)
   cleanup.defer(async () => void (await ip(`link delete ${network.bridge}v`)))
   await ip(`-n ${name} address add ${network.server}/24 dev eth0`)
@@ -100,8 +102,12 @@ async function powerOn(root: string, name: string, network: Network): Promise<()
     spawn("sh", ["-c", outside, "sh", ...nspawn], { env, stdio: ["ignore", log, log] }),
     "exit",
   )
+  const killAll = (): void => writeFileSync(join(cgroup, "cgroup.kill"), "1")
+  // The machine's own systemd would outlive systemd-nspawn.
+  const isOff = onInterruption(killAll)
   const powerOff = async () => {
-    writeFileSync(join(cgroup, "cgroup.kill"), "1")
+    killAll()
+    isOff()
     await exited
     await until("the machine to end", () =>
       readFileSync(join(cgroup, "cgroup.events"), "utf8").includes("populated 0"),

@@ -1,6 +1,6 @@
 // What a server finds on the internet, as real programs on this machine: a certificate authority, a Git host,
 // a bucket, an image registry and a chat. The server's /etc/hosts leads their names here.
-import { execFile } from "node:child_process"
+import { execFile, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { type IncomingMessage, request as plainRequest, type ServerResponse } from "node:http"
@@ -11,6 +11,7 @@ import { text } from "node:stream/consumers"
 import { promisify } from "node:util"
 import { pebble } from "../../src/router/acme/pebble.fixture.ts"
 import { freeNetwork } from "../../src/tools/containers/free-network.ts"
+import { onInterruption } from "../../src/tools/demo/on-interruption.ts"
 import { s3Server } from "../backups/destinations.ts"
 import { realGitea } from "../support/gitea.ts"
 import { login, realRegistry } from "../support/registry.ts"
@@ -25,6 +26,7 @@ export async function openNetwork(dir: string, cleanup: AsyncDisposableStack) {
   const server = gateway.replace(/1$/, "2")
   await run("ip", ["link", "add", "name", bridge, "address", mac, "up", "type", "bridge"])
   cleanup.defer(async () => void (await run("ip", ["link", "delete", bridge])))
+  cleanup.defer(onInterruption(() => spawnSync("ip", ["link", "delete", bridge])))
   await run("ip", ["address", "add", `${gateway}/24`, "dev", bridge])
 
   const gitea = cleanup.adopt(await realGitea(join(dir, "gitea")), (one) => one?.stop())

@@ -3,11 +3,9 @@
 import { execFile, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
-import { type IncomingMessage, request as plainRequest, type ServerResponse } from "node:http"
-import { createServer, request as secureRequest } from "node:https"
+import type { RequestListener } from "node:http"
+import { createServer } from "node:https"
 import { join } from "node:path"
-import { pipeline } from "node:stream"
-import { text } from "node:stream/consumers"
 import { promisify } from "node:util"
 import { pebble } from "../../src/router/acme/pebble.fixture.ts"
 import { freeNetwork } from "../../src/tools/containers/free-network.ts"
@@ -16,6 +14,7 @@ import { s3Server } from "../backups/destinations.ts"
 import { realGitea } from "../support/gitea.ts"
 import { login, realRegistry } from "../support/registry.ts"
 import { publishImages } from "./images.ts"
+import { chat, forwardTo } from "./sites.ts"
 
 const run = promisify(execFile)
 
@@ -40,15 +39,12 @@ export async function openNetwork(dir: string, cleanup: AsyncDisposableStack) {
     cleanUp: (step) => cleanup.defer(step),
   })
   const messages: string[] = []
-  const sites: Record<string, (request: IncomingMessage, response: ServerResponse) => void> = {
+  const sites: Record<string, RequestListener> = {
     "acme-v02.api.letsencrypt.org": forwardTo(directory),
     "registry-1.docker.io": forwardTo(`http://${registry.host}`, { authorization: `Basic ${btoa(login)}` }),
     "git.example.com": forwardTo(gitea.url),
     "s3.example.com": forwardTo(bucket.args[0]?.slice("s3:".length) ?? ""),
-    "chat.example.com": async (request, response) => {
-      messages.push(JSON.parse(await text(request)).text)
-      response.end("ok")
-    },
+    "chat.example.com": chat(messages),
   }
   const names = Object.keys(sites)
   const { key, cert } = await certificateFor(names, dir)
@@ -69,23 +65,6 @@ export async function openNetwork(dir: string, cleanup: AsyncDisposableStack) {
     ...(await sshTo(server, dir)),
   }
 }
-
-const forwardTo =
-  (origin: string, more = {}) =>
-  (request: IncomingMessage, response: ServerResponse) => {
-    const { method, url } = request
-    const send = origin.startsWith("https:") ? secureRequest : plainRequest
-    // Pebble has its directory at another path than Let's Encrypt.
-    const options = {
-      method,
-      path: url === "/directory" ? "/dir" : url,
-      headers: { ...request.headers, ...more },
-    }
-    const forwarded = send(origin, { ...options, rejectUnauthorized: false, agent: false }, (reply) =>
-      pipeline(reply, response.writeHead(reply.statusCode ?? 502, reply.headers), () => undefined),
-    )
-    request.pipe(forwarded).on("error", () => response.destroy())
-  }
 
 async function certificateFor(names: readonly string[], dir: string) {
   const [key, cert] = [join(dir, "front.key"), join(dir, "front.pem")]

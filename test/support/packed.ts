@@ -6,13 +6,18 @@ import { promisify } from "node:util"
 const run = promisify(execFile)
 const checkout = resolve(".")
 
-/** Packs a copy of the checkout, because npm builds the program again, and other tests are running this one. */
+/** Folders that are large, or whose files other jobs create and remove during a copy. */
+const linked = /^(node_modules$|release$|test-results$|\.git$|\.node)/
+
+/**
+ * Packs a copy of the checkout, because other tests are running this one, and some versions of npm build the program
+ * again despite `ignore-scripts`.
+ */
 export async function packed(dir: string): Promise<string> {
   const copy = join(dir, "checkout")
   mkdirSync(copy)
   for (const name of readdirSync(checkout))
-    if (/^(node_modules$|release$|\.git$|\.node)/.test(name))
-      symlinkSync(join(checkout, name), join(copy, name))
+    if (linked.test(name)) symlinkSync(join(checkout, name), join(copy, name))
     else cpSync(join(checkout, name), join(copy, name), { recursive: true, verbatimSymlinks: true })
   const { stdout } = await run("npm", ["pack", "--silent", "--pack-destination", dir], { cwd: copy })
   return join(dir, stdout.trim().split("\n").at(-1) ?? "")

@@ -201,7 +201,7 @@ export interface Containers {
    * the name is taken, or the engine cannot access the agent's data directories.
    */
   create(spec: ContainerSpec, signal: AbortSignal): Promise<string>
-  /** Call it before `start`, so that no output is lost. */
+  /** Call it before `start`, so that no output is lost. Like `start`, it can throw `PortTaken`. */
   attach(id: string, session: SessionSpec, signal: AbortSignal): Promise<TaskStreams>
   /** Throws `PortTaken` when the container's port is in use. */
   start(id: string, signal: AbortSignal): Promise<void>

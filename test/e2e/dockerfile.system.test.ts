@@ -95,10 +95,8 @@ describe.skipIf(!engine)("a server that is started without --compute", () => {
       push("b")
       await serves("b: b-migrated b-working")
       await cluster.quiet()
-      expect(await cli("run", "papi", "--", "node", "note.js", "once")).toMatchObject({
-        code: 0,
-        stdout: "noted as 60600\n",
-      })
+      const ran = await cli("run", "papi", "--", "node", "note.js", "once")
+      expect(ran, ran.stderr).toMatchObject({ code: 0, stdout: "noted as 60600\n" })
       push("c")
       await serves("c: b-migrated b-once b-working c-migrated c-working")
       await cluster.quiet()

@@ -59,6 +59,11 @@ export function dockerEngine(parts: DockerEngineParts): Containers {
   return new DockerEngine(parts)
 }
 
+/** Podman binds the ports of a container when a client attaches, and Docker when the container starts. */
+function classifyStartError(error: unknown): never {
+  throw /already (in use|allocated)/i.test(errorText(error)) ? new PortTaken(errorText(error)) : error
+}
+
 class DockerEngine extends DockerImages implements Containers {
   readonly #host: string
   readonly #networkOf: DockerEngineParts["networkOf"]
@@ -145,16 +150,12 @@ class DockerEngine extends DockerImages implements Containers {
 
   async attach(id: string, session: SessionSpec, signal: AbortSignal): Promise<TaskStreams> {
     if (!(await this.#isOurs(id, signal))) throw new Error(`the container ${id} no longer exists`)
-    return attachTo(this.api.socket, id, session, signal)
+    return attachTo(this.api.socket, id, session, signal).catch(classifyStartError)
   }
 
   async start(id: string, signal: AbortSignal): Promise<void> {
     if (!(await this.#isOurs(id, signal))) throw new Error(`the container ${id} no longer exists`)
-    await this.api
-      .send({ method: "POST", path: `/containers/${id}/start`, signal })
-      .catch((error: unknown) => {
-        throw /already (in use|allocated)/i.test(errorText(error)) ? new PortTaken(errorText(error)) : error
-      })
+    await this.api.send({ method: "POST", path: `/containers/${id}/start`, signal }).catch(classifyStartError)
   }
 
   async stop(id: string, grace: number, signal: AbortSignal): Promise<void> {

@@ -164,7 +164,7 @@ describe.skipIf(!engine)("on a real engine", () => {
     expect(differences).toEqual([])
   })
 
-  it("reports a port conflict", async () => {
+  it.each([undefined, { stdin: true }])("reports a port conflict, with the session %o", async (session) => {
     const spec = {
       image: engine.digest,
       command: ["node", "server.js"],
@@ -185,7 +185,11 @@ describe.skipIf(!engine)("on a real engine", () => {
     // The engine chooses an ephemeral port, which a connection of another test may hold for a while.
     other.on("error", () => setTimeout(() => other.listen({ port, host: "127.0.0.1" }), 500))
     await new Promise<void>((resolve) => other.listen({ port, host: "127.0.0.1" }, resolve))
-    await expect(containers.start(id, signal)).rejects.toThrow(PortTaken)
+    const attachAndStart = async () => {
+      if (session) await containers.attach(id, session, signal)
+      await containers.start(id, signal)
+    }
+    await expect(attachAndStart()).rejects.toThrow(PortTaken)
     other.close()
   })
 

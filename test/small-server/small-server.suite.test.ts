@@ -4,7 +4,7 @@
 import { execFileSync } from "node:child_process"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { expect, it } from "vitest"
+import { expect, it, vi } from "vitest"
 import { megabyte } from "../../src/lib/free-memory.ts"
 import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { Cluster } from "../support/cluster.ts"
@@ -26,6 +26,8 @@ const schemaOf = (release: number): string =>
 
 it("deploys each release without killing a production process", async ({ skip }) => {
   skip(noMemoryCgroup !== undefined, noMemoryCgroup)
+  // The usual temporary folder may be in memory, where the server's files would count against its limit.
+  vi.stubEnv("TMPDIR", "/var/tmp")
   using cgroup = new MemoryCgroup(1_024 * megabyte)
   await using cleanup = new AsyncDisposableStack()
   const cluster = await Cluster.open(2, () => "", { app: "test/small-server/shop", before: cgroup.enter })

@@ -25,7 +25,7 @@ const never = [
 const parts = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, index) => `--part ${index + 1}/${count}`)
 
-/** The flags of each job of a file that has several. Divide a file when it takes more than about 15 minutes. */
+/** The flags of each job of a file that has several. Divide independent cases that take over 15 minutes together. */
 const divided: Readonly<Record<string, readonly string[]>> = {
   [upgrade]: releasedCommits.map((commit) => `--from ${commit}`),
   [campaign]: ["", ...faults.map(({ id }) => `--quick --only ${id}`)],

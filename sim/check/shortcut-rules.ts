@@ -24,21 +24,17 @@ function unfounded(
   rollout: Rollout,
   { decision, verdicts, requests }: Evaluation,
 ): string | undefined {
-  const { server, scenario, timeline } = world
+  const { server, scenario } = world
   if (decision.action !== "advance" || decision.autonomy !== "auto") return undefined
   const truthOf = (pool: number | undefined, key: "requests" | "bad"): number =>
     instancesOf(world, rollout, pool).reduce(
       (sum, { spec }) => sum + (server.traffic.truth.get(spec.id)?.[key] ?? 0),
       0,
     )
-  if (decision.rule === "failing-baseline") {
-    const isServing = instancesOf(world, rollout, rollout.from).some((one) =>
-      responds(one, timeline.now - 30_000),
-    )
-    return isServing && truthOf(rollout.from, "bad") === 0
+  if (decision.rule === "failing-baseline")
+    return isServing(world, rollout, rollout.from, 30_000) && truthOf(rollout.from, "bad") === 0
       ? "left a baseline that has served every request"
       : undefined
-  }
   if (decision.rule !== enoughEvidence) return undefined
   if (verdicts.some(({ kind }) => kind === "nodata" || kind === "worse"))
     return "ended a window early without a pass"
@@ -58,6 +54,8 @@ function unfounded(
 function unrehearsed(world: World, rollout: Rollout): string | undefined {
   const { policy, purpose, region, from, release, requests } = rollout
   if (!policy.rehearsal || purpose !== "deploy" || region !== "prod" || from === undefined) return undefined
+  // A cutover has stopped the previous release, so there is no baseline to rehearse beside.
+  if (rollout.pause?.purpose === "cutover" && !isServing(world, rollout, from)) return undefined
   if (requests?.rehearsing === undefined) return "got traffic before its rehearsal"
   const isDisturbed = world.scenario.happenings.some(
     ({ kind }) => kind === "instance-hang" || kind === "instance-crash",
@@ -69,6 +67,9 @@ function unrehearsed(world: World, rollout: Rollout): string | undefined {
   if (requests.rehearsing === 0) return "skipped its rehearsal beside a baseline that responds"
   return own === "broken-page" && previous !== own ? "passed its rehearsal with a broken page" : undefined
 }
+
+const isServing = (world: World, rollout: Rollout, pool: number | undefined, ago = 0): boolean =>
+  instancesOf(world, rollout, pool).some((one) => responds(one, world.timeline.now - ago))
 
 const instancesOf = (
   { server }: World,

@@ -1,8 +1,10 @@
+import { commitOf } from "../../core/model/configuration.ts"
 import { formatDuration } from "../../core/model/durations.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import { migrationClause } from "../../core/releases/migration-trial.ts"
 import { contractWait, rollbackBarrier } from "../../core/releases/migrations.ts"
 import type { Application } from "../../core/state/application.ts"
+import { stableIn } from "../../core/state/places.ts"
 import { type Rollout, terminal } from "../../core/state/rollout.ts"
 import type { MigrationView, RolloutSummary, RolloutView } from "../contract/views.ts"
 
@@ -29,14 +31,18 @@ function windowOf(app: Application, rollout: Rollout): string {
   const before = rollout.from === undefined ? undefined : app.rollouts[rollout.from]?.release
   const old = before === undefined ? "the previous release" : shortCommit(before)
   const region = app.regions.find(({ name }) => name === rollout.region)
-  if (rollout.pause?.purpose === "cutover") return `${old} stops before the migration of ${own}`
+  const hasEnded = terminal(rollout.phase)
+  if (!hasEnded && rollout.pause?.purpose === "cutover") return `${old} stops before the migration of ${own}`
   if (rollout.phase.name === "queued") return `${own} and ${old} will both run during the rollout`
-  if (!terminal(rollout.phase))
-    return `${own} and ${old} both run until the rollout succeeds or is rolled back`
+  if (!hasEnded) return `${own} and ${old} both run until the rollout succeeds or is rolled back`
+  // After a rollback, it may serve from another pool or with another configuration.
+  const serving = region && stableIn(app, region)?.release
+  if (serving !== undefined && before !== undefined && commitOf(serving) === commitOf(before))
+    return `${shortCommit(serving)} serves here: shared data must stay compatible with it`
   const kept = rollout.from !== undefined && region?.kept.includes(rollout.from)
   const { window } = rollout.policy.migrations ?? {}
-  if (rollout.phase.name === "succeeded" && kept)
-    return window === undefined
+  if (kept)
+    return window === undefined || rollout.phase.name !== "succeeded"
       ? `${old} is on standby for instant rollback: shared data must stay compatible with both releases until that pool is released`
       : `${old} is on standby for instant rollback: shared data must stay compatible with both releases for ${formatDuration(window)} after the rollout`
   return `${old} no longer runs here`

@@ -71,6 +71,27 @@ describe("a rollout that changes shared data", () => {
       migration: { kind: "contract", noWayBack: expect.stringContaining("fix forward") },
     })
   })
+
+  it.each(["during its rollout", "after its rollout"])("says what serves after a rollback %s", (when) => {
+    const policy = papiPolicy({ migrations })
+    const { world, rollout } = atProd3(policy, ["db/1_add.sql"], policy)
+    const { number } = rollout()
+    if (when === "after its rollout") world.allTheWay()
+    expect(world.dispatch({ type: "rollback", rollout: number, reason: "wrong" }).refused).toBeUndefined()
+    world.allTheWay()
+    expect(world.stableRelease("prod3")).toMatch(/^a1/)
+    const view = rolloutView(world.state, world.state.rollouts[number] ?? rollout(), stored(world), [], [], 0)
+    expect(view.migration?.window).toBe("a100000 serves here: shared data must stay compatible with it")
+  })
+
+  it("says that the previous release no longer runs once its pool is released", () => {
+    const policy = papiPolicy({ migrations })
+    const { world } = atProd3(policy, ["db/1_add.sql"], policy)
+    world.allTheWay()
+    world.dispatch({ type: "release-pools", region: "prod3", reason: "b2 is fine" })
+    world.settle()
+    expect(viewOf(world, "prod3").migration?.window).toBe("a100000 no longer runs here")
+  })
 })
 
 describe("the rollout view", () => {

@@ -1,6 +1,7 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import type { Gap, Hint } from "../model/finding.ts"
+import type { Instant } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Verdict } from "../model/verdict.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
@@ -8,6 +9,7 @@ import type { AnalysisFact } from "../state/input.ts"
 import {
   isHeldForOutage,
   type Rollout,
+  regionPolicy,
   requiredTime,
   type Stage,
   type Underway,
@@ -24,7 +26,7 @@ export type Check = {
   readonly fact: AnalysisFact
   readonly rollout: Rollout
   readonly phase: Underway
-  /** Undefined between two steps, where only a regression counts. */
+  /** Undefined until a step has its traffic, when only a regression counts. */
   readonly window: Window | undefined
   /** False during a bake whose routes are unknown: the release may have no traffic, so nothing may end it. */
   readonly hasKnownTraffic: boolean
@@ -44,15 +46,16 @@ export type Check = {
 }
 
 /** Undefined if the result is about a stage that has ended, or about a time without traffic. */
-export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
-  const rollout = draft.rollout(fact.rollout)
+export function checkOf(draft: Draft, result: AnalysisFact): Check | undefined {
+  const rollout = draft.rollout(result.rollout)
   const phase = rollout && underway(rollout.phase)
-  if (!rollout || !phase || stageOf(phase) !== fact.stage || lacksTraffic(draft.state, rollout))
+  if (!rollout || !phase || stageOf(phase) !== result.stage || lacksTraffic(draft.state, rollout))
     return undefined
   if (isHeldForOutage(rollout)) return undefined
   // The comparison may have begun anew while this result was being measured.
-  if (fact.comparedSince !== undefined && fact.comparedSince < (rollout.comparedSince ?? 0)) return undefined
-  const window = "window" in phase ? phase.window : undefined
+  if ((result.comparedSince ?? Infinity) < (rollout.comparedSince ?? 0)) return undefined
+  const window = windowOf(phase)
+  const fact = window || !("window" in phase) ? result : { ...result, observed: phase.window.observed }
   const isBake = fact.stage === "baking"
   const hasKnownTraffic = !isBake || !fact.routesUnknown
   // No experiment starts while requests are only mirrored, so nothing would end the wait.
@@ -67,9 +70,9 @@ export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
   const withUnmeasured = markUnmeasured(draft.state, rollout, phase, judged)
   // One side may report later than the other, so it has until the end of the window.
   const verdicts = isOver ? withUnmeasured : judged
-  const rampBudget = budgetFor(rollout, phase, withUnmeasured, fact.isIncomplete === true)
+  const rampBudget = window && budgetFor(rollout, phase, withUnmeasured, fact.isIncomplete === true)
   // Trouble in several applications at once is no time for shortcuts, and a ramp has its own budget.
-  const isFixed = !hasKnownTraffic || draft.limits.slower !== undefined || rampBudget !== undefined
+  const isFixed = !window || !hasKnownTraffic || draft.limits.slower !== undefined || rampBudget !== undefined
   return {
     fact,
     rollout,
@@ -89,6 +92,16 @@ export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
     rampBudget: fact.sourceBroken || isPending ? undefined : rampBudget,
     sufficiency: isFixed ? undefined : sufficiencyOf(rollout, phase, fact, withUnmeasured, hints),
   }
+}
+
+/** A step has no window before it has its traffic. */
+const windowOf = (phase: Underway): Window | undefined =>
+  "window" in phase && (phase.name !== "shifting" || phase.reachedAt !== undefined) ? phase.window : undefined
+
+/** When the warm-up of a phase ends, and its window begins. That of a step starts when it has its traffic. */
+export function judgedFrom(rollout: Rollout, phase: Underway): Instant {
+  const since = phase.name === "shifting" ? (phase.reachedAt ?? phase.since) : phase.since
+  return since + (regionPolicy(rollout).compare?.warmup ?? 0)
 }
 
 export function stageOf(phase: Underway): Stage | undefined {

@@ -14,7 +14,7 @@ import { stableIn, webInstances } from "../state/places.ts"
 import { isHeldForOutage, type Rollout, regionPolicy, type Stage, underway } from "../state/rollout.ts"
 import { maxStepDuration } from "../watch/suspicions.ts"
 import { baselineRegion } from "./baseline.ts"
-import { stageOf } from "./check.ts"
+import { judgedFrom, stageOf } from "./check.ts"
 import { addedMetrics } from "./unmeasured.ts"
 
 /** The measurement that a rollout needs now; none while it receives no requests. */
@@ -36,7 +36,6 @@ export function measurements(app: Application, rollout: Rollout): readonly Effec
   if (active.name === "baking" && active.window.needed === 0 && !workersAreReady(rollout, region)) return []
   const afresh = active.since === rollout.comparedSince
   if (active.name === "shifting" && active.reachedAt === undefined && (active.step === 0 || afresh)) return []
-  const since = active.name === "shifting" ? (active.reachedAt ?? active.since) : active.since
   const compared = stage !== "baking" && rollout.from !== undefined && policy.compare !== undefined
   if (stage === "shifting" && !compared) return []
   const measure: MeasureSpec = {
@@ -49,7 +48,7 @@ export function measurements(app: Application, rollout: Rollout): readonly Effec
     ...judgedBy(app, rollout, stage),
     ...(rollout.comparedSince === undefined ? {} : { since: rollout.comparedSince }),
     window: "window" in active ? active.window.needed : policy.compare?.for,
-    judgeFrom: since + (policy.compare?.warmup ?? 0),
+    judgeFrom: judgedFrom(rollout, active),
   }
   return [{ kind: "measure", measure }]
 }
@@ -132,6 +131,7 @@ const judgedInRolloutBy = (app: Application, rollout: Rollout, stage: Stage): Ju
     : {}),
   judge: rollout.policy.judge,
   minSamples: regionPolicy(rollout).compare?.minSamples ?? 0,
+  ...(stage === "mirroring" ? { mirrored: true } : {}),
   harm: stage === "shifting" ? true : undefined,
   ...(rollout.alpha === undefined ? {} : { alpha: rollout.alpha }),
   ...(regionPolicy(rollout).compare?.warmup ? { allowsColdStart: true } : {}),

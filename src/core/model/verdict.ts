@@ -11,9 +11,9 @@ export const worthWaiting: number = Math.log(thresholds.evidence.extension)
  * Changes when the same measurements lead to other verdicts, so that stored ones can still be recomputed. Evidence
  * without an edition is of the first.
  */
-export type Edition = 1 | 2
+export type Edition = 1 | 2 | 3
 
-export const currentEdition: Edition = 2
+export const currentEdition: Edition = 3
 
 /**
  * `ok`: worse than the margin is excluded. `worse`: proven at the rollout's alpha. `unsure`: too little data.

@@ -359,6 +359,8 @@ export type MeasureSpec = {
   readonly minSamples: number
   /** The probability of a false alarm, where it is not the usual one. */
   readonly alpha?: number | undefined
+  /** The canary gets only mirrored requests, which cannot show everything. */
+  readonly mirrored?: boolean | undefined
   /** Whether to bound extra failures as well, for a ramp. */
   readonly harm?: boolean | undefined
   /** Whether a slowdown or memory growth that may level off is observed for longer. */
@@ -369,7 +371,7 @@ export type MeasureSpec = {
   readonly since?: Instant | undefined
   /** How long the step is to be watched. */
   readonly window?: Duration | undefined
-  /** Earlier measurements are stored but not judged. */
+  /** The start of the window. Earlier measurements are stored but not judged, unless they were at the time. */
   readonly judgeFrom: Instant
 }
 
@@ -383,7 +385,7 @@ export type RehearsalSpec = RehearsalPolicy & {
 /** The settings that determine the verdicts for given intervals. */
 export type JudgedBy = Pick<
   MeasureSpec,
-  "metrics" | "signals" | "added" | "judge" | "minSamples" | "harm" | "alpha" | "allowsColdStart"
+  "metrics" | "signals" | "added" | "judge" | "minSamples" | "mirrored" | "harm" | "alpha" | "allowsColdStart"
 >
 
 /** `mirrored`: only copied requests count, on this side of the copy. */

@@ -45,7 +45,7 @@ export class AnalysisRun {
   readonly #comparison: Comparison
   readonly #specKey: string
   readonly #window: Duration
-  #intervals: { readonly step: number; readonly observed: number }[] = []
+  #intervals: (Pick<Interval, "step" | "from"> & { readonly observed: Duration })[] = []
   /** Uninterrupted periods outside of warm-ups, including those of earlier steps. */
   readonly #judgedPeriods: { readonly from: Instant; to: Instant }[] = []
   #last: Reading | undefined
@@ -145,8 +145,9 @@ export class AnalysisRun {
     if ((await this.#store(spec)) === "fenced") return "fenced"
     const found = this.#comparison.verdictsAfter(interval)
     if (!isReported(interval, found)) return undefined
+    // The intervals before a step has its traffic are evidence, but no part of its window.
     const watched = this.#intervals.reduce(
-      (sum, known) => (known.step === spec.step ? sum + known.observed : sum),
+      (sum, known) => (known.step === spec.step && known.from >= spec.judgeFrom ? sum + known.observed : sum),
       0,
     )
     // With a delayed router, a step has been observed only as far as its own data has arrived.
@@ -167,7 +168,7 @@ export class AnalysisRun {
       edition: currentEdition,
     })
     if (kept === "fenced") return "fenced"
-    const { hints, gaps } = this.#comparison.signals()
+    const { hints } = this.#comparison.signals()
     const isHanging = inFlightOn(spec.canary, servers) > (this.#counted?.canary ?? 0)
     return {
       type: "evaluated",
@@ -179,7 +180,7 @@ export class AnalysisRun {
       evidence: kept.hash,
       traffic: this.#counted,
       hints: isHanging ? [...hints, hanging] : hints,
-      gaps,
+      gaps: this.#comparison.gaps(),
       ...(this.#signals.isBehind && { isIncomplete: true }),
     }
   }
@@ -202,13 +203,11 @@ export class AnalysisRun {
     const period = this.#judgedPeriods.at(-1)
     if (period?.to === interval.from) period.to = interval.to
     else this.#judgedPeriods.push({ from: interval.from, to: interval.to })
-    const seen = interval.measurements.every(
-      (m) => m.signal || (m.canary !== undefined && m.blind === undefined && !m.incomplete),
-    )
+    const seen = !interval.measurements.some((one) => this.#comparison.isMissingData(one))
     const { usual, ofWindow } = longestCounted
     const longest = Math.max(usual * this.#parts.pace.measure, ofWindow * this.#window)
     const length = Math.min(interval.to - interval.from, longest)
-    this.#intervals.push({ step: interval.step, observed: seen ? length : 0 })
+    this.#intervals.push({ step: interval.step, from: interval.from, observed: seen ? length : 0 })
   }
 
   #measure(

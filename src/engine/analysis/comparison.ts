@@ -1,10 +1,13 @@
+import { gapsOnMirror, isOwnMetric, isUnproduced, judgedOnMirror } from "../../core/judge/mirror.ts"
 import { recordStarts, type StartRecord } from "../../core/judge/previous-start.ts"
 import { alphasOf, judgeSignals, noSignals, observeSignal } from "../../core/judge/signals/signals.ts"
 import { coldSlowdownAt } from "../../core/judge/warmth.ts"
 import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
-import { type Judgement, noBaseline } from "../../core/model/finding.ts"
+import { type Gap, type Judgement, noBaseline } from "../../core/model/finding.ts"
+import type { Measurement } from "../../core/model/measurement.ts"
+import type { MetricPolicy } from "../../core/model/policy.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
-import type { Edition, Verdict } from "../../core/model/verdict.ts"
+import { currentEdition, type Edition, type Verdict } from "../../core/model/verdict.ts"
 import type { JudgedBy } from "../../core/state/effects.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import { isDelayedRouter, routerDelayOf } from "./delayed-counters.ts"
@@ -40,6 +43,8 @@ export const startsIn = (intervals: readonly Interval[]): Basis["previousStarts"
 export class Comparison {
   readonly #basis: Basis
   readonly #judge: Judge
+  /** The application's own metrics, if the canary gets only mirrored requests. */
+  readonly #ownOnMirror: readonly MetricPolicy[]
   #signals = noSignals
   /** Computed on demand, once for each state of the signals. */
   #judgement: Judgement | undefined
@@ -51,7 +56,11 @@ export class Comparison {
     const others = basis.metrics.filter((metric) => !isEndpointMetric(metric))
     // Visitors are counted only beside a baseline.
     this.#basis = basis.compared ? basis : { ...basis, metrics: others }
-    this.#judge = judgeFor({ ...basis, metrics: others, alpha: alphasOf(this.#basis).ofMetrics })
+    // Earlier editions judged mirrored requests like live traffic.
+    const isMirror = basis.mirrored === true && (basis.edition ?? currentEdition) >= 3
+    this.#ownOnMirror = isMirror ? others.filter(isOwnMetric) : []
+    const metrics = isMirror ? judgedOnMirror(others) : others
+    this.#judge = judgeFor({ ...basis, metrics, alpha: alphasOf(this.#basis).ofMetrics })
   }
 
   /**
@@ -88,7 +97,8 @@ export class Comparison {
       this.#signals = observeSignal(this.#signals, signal, this.#basis, cold)
       this.#judgement = undefined
     }
-    const measurements = all.filter(({ signal }) => !signal)
+    const isSkipped = (name: string): boolean => this.#isOwnOnMirror(name) && !this.#judge.metrics.has(name)
+    const measurements = all.filter(({ signal, metric }) => !signal && !isSkipped(metric))
     if (!judged) {
       for (const measurement of measurements) this.#judge.observeWarmUp(measurement)
       return
@@ -101,7 +111,21 @@ export class Comparison {
   }
 
   verdicts(): readonly Verdict[] {
-    return [...this.#judge.verdicts(), ...this.signals().verdicts]
+    return [...this.#metricVerdicts(), ...this.signals().verdicts]
+  }
+
+  /** What could not have stopped the release. */
+  gaps(): readonly Gap[] {
+    const judged = this.#ownOnMirror.length > 0 ? this.#metricVerdicts().map(({ metric }) => metric) : []
+    return [...gapsOnMirror(this.#ownOnMirror, judged), ...this.signals().gaps]
+  }
+
+  /** Whether a measurement lacks data that it should have, so that its interval does not count as observed. */
+  isMissingData({ metric, signal, canary, control: baseline, blind, incomplete }: Measurement): boolean {
+    if (signal) return false
+    if (this.#isOwnOnMirror(metric) && (baseline !== undefined || !this.#judge.metrics.has(metric)))
+      return false
+    return canary === undefined || blind !== undefined || incomplete === true
   }
 
   /** The verdicts, with "unsure" instead of "nodata" while a source's first response is pending. */
@@ -142,7 +166,19 @@ export class Comparison {
   }
 
   sourceBroken(): boolean {
-    return this.#judge.sourceBroken()
+    if (!this.#judge.sourceBroken()) return false
+    // A source that has no series for a mirror's canary is not broken.
+    return this.#ownOnMirror.length === 0 || this.#metricVerdicts().some(({ kind }) => kind === "nodata")
+  }
+
+  #metricVerdicts(): readonly Verdict[] {
+    return this.#judge
+      .verdicts()
+      .filter((one) => !this.#ownOnMirror.some((own) => own.name === one.metric && isUnproduced(own, one)))
+  }
+
+  #isOwnOnMirror(metric: string): boolean {
+    return this.#ownOnMirror.some(({ name }) => name === metric)
   }
 }
 

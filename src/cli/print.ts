@@ -137,6 +137,7 @@ export function printRollout(
     line(`  rollback all traffic was on ${view.back.to} ${view.back.milliseconds / 1000}s after the decision`)
   if (summary.wait) line(`  ${waitLine(summary.wait, summary.phase)}`)
   const actions = view.suggested ?? view.actions
+  if (summary.proposal) line(`  proposed ${summary.proposal}`)
   if (actions.length > 0)
     line(
       `  possible ${actions.map((action) => `immunity ${action} ${view.app}#${summary.number}`).join("   |   ")}`,

@@ -80,7 +80,7 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
     case "end-maintenance":
       return endMaintenance(draft, command)
     case "resume":
-      return resume(draft, command.rollout, command.reason)
+      return resume(draft, command)
     case "pause":
       if (draft.state.paused) return refuse("wrong-phase", `already paused by ${draft.state.paused.by}`)
       draft.add({ type: "app-paused", reason: command.reason }, command.reason)
@@ -106,7 +106,7 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
     case "unlock":
       return unlock(draft, command)
     case "report-incident":
-      return reportIncident(draft, command.rollout, command.at, command.reason)
+      return reportIncident(draft, command)
     case "grant-automation":
       return changeAutomation(draft, command.action, true, command.reason)
     case "withdraw-automation":

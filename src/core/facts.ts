@@ -22,6 +22,7 @@ import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
 import { mayRunSchedule } from "./operations/scheduled-commands.ts"
 import { observeServices } from "./operations/services.ts"
 import { detectStaleJournal } from "./operations/stale-journal.ts"
+import { withoutOverruledHarm } from "./rollout/overruled.ts"
 import { startPause } from "./rollout/pause.ts"
 import { queuedChecks } from "./rollout/queued-checks.ts"
 import { abandonReleaseCommand, endReleaseCommand } from "./rollout/release-command.ts"
@@ -89,7 +90,10 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       else handleAnalysis(draft, fact)
       return undefined
     case "assessed":
-      handleAssessment(draft, fact)
+      handleAssessment(draft, {
+        ...fact,
+        assessment: withoutOverruledHarm(draft.rollout(fact.rollout), fact.assessment),
+      })
       return undefined
     case "errors-found":
       announceErrors(draft, fact.rollout, fact.errors)

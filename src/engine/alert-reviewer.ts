@@ -24,12 +24,16 @@ export class AlertReviewer {
       return
     }
     this.#reviewedAt = at
-    const { presences, changes } = reviewAlerts({ app, conditions: conditions(), at }, this.#presences)
+    const { presences, changes, repeatAt } = reviewAlerts(
+      { app, conditions: conditions(), at },
+      this.#presences,
+    )
     this.#presences = presences.size > 0 ? presences : none
     const isChanging = [...presences].some(
       ([subject, { goneAt }]) => goneAt !== undefined || !app.alerts?.some((one) => one.subject === subject),
     )
     if (isChanging) this.wakeAt = at + reviewEvery
+    else if (repeatAt !== undefined) this.wakeAt = Math.max(repeatAt, at + reviewEvery)
     if (changes.length > 0) await ledger.apply({ type: "status-changed", changes, at, by: "immunity" })
   }
 }

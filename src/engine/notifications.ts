@@ -15,7 +15,7 @@ import { isSameSchedule } from "../core/state/schedules.ts"
 import { concernsRelease } from "../core/state/suspicion.ts"
 import { accountOf, summarize } from "../core/status/account.ts"
 import { joinSentences } from "../core/status/description.ts"
-import { holdName } from "../core/status/rollout-state.ts"
+import { holdTitle } from "../core/status/rollout-state.ts"
 import { needsAttention, statusOf } from "../core/status/status.ts"
 import type { CommitStatus } from "../ports/commit-status.ts"
 import type { Delivery } from "../ports/delivery.ts"
@@ -198,6 +198,9 @@ function topicOf(event: Event): Topic | undefined {
       return event.hold.why === "halted" ? "halt" : "hold"
     case "errors-announced":
       return "halt"
+    // It changes whether later failures wait for an operator.
+    case "automation-changed":
+      return event.action === "advance" ? "gate" : event.action
     case "abort-started":
       return "rollback"
     // A withdrawal is announced by its hold.
@@ -260,6 +263,8 @@ function sentenceOf(app: Application, recorded: Recorded): string {
   if (event.type === "app-removed") return `app removed by ${recorded.by}: ${recorded.because}`
   if (event.type === "rollout-queued" && event.restores)
     return `${event.region} is being rolled back to ${shortCommit(event.release)}: ${recorded.because}`
+  if (event.type === "automation-changed")
+    return `${event.action} ${event.automatic ? "is now automatic, and no longer waits for approval" : "is no longer automatic, and waits for approval again"} where autonomy is manual (${recorded.by}: ${recorded.because})`
   if ("analysis" in event) return `${describeExternal(event)}: ${recorded.because}`
   if (event.type === "certificate-failing" || event.type === "addresses-withdrawn" || "alert" in event)
     return recorded.because
@@ -273,7 +278,7 @@ function sentenceOf(app: Application, recorded: Recorded): string {
     return `commit ${shortCommit(event.commit)} is waiting to be built: ${recorded.because}`
   const label =
     event.type === "held"
-      ? holdName(event.hold).toLowerCase()
+      ? holdTitle(event.hold).toLowerCase()
       : event.type === "abort-started"
         ? event.then === "failed" || event.then === "cancelled"
           ? event.then

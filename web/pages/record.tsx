@@ -98,7 +98,9 @@ const Metric = ({
 function Decision(
   props: RecordView["decisions"][number] & { readonly app: string; readonly now: number },
 ): VNode {
-  const { app, rollout, right, truth } = props
+  const { app, rollout, action, right, truth } = props
+  const isBad = right === (action !== "advance")
+  const [form, fixed] = [{ app, command: "report-incident" } as const, { tab, rollout: String(rollout) }]
   return (
     <li>
       <div class="grow">
@@ -117,9 +119,16 @@ function Decision(
       ) : (
         <Badge tone={right ? "ok" : "bad"} word={right ? "Correct" : "Incorrect"} />
       )}
-      {(right === undefined || truth?.startsWith("good")) && (
-        <CommandForm app={app} command="report-incident" fixed={{ tab, rollout: String(rollout) }} />
-      )}
+      <div class="inline">
+        {!isBad && <CommandForm {...form} label="It was bad" fixed={{ ...fixed, finding: "bad" }} />}
+        {right === undefined && (
+          <CommandForm
+            {...form}
+            label={action === "advance" ? "It was good" : "False alarm"}
+            fixed={{ ...fixed, finding: "false-alarm", at: "" }}
+          />
+        )}
+      </div>
     </li>
   )
 }

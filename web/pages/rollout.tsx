@@ -42,7 +42,11 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
         <Actions {...props} />
       </div>
       <Status {...props} />
-      {summary.tone === "bad" ? <CauseFirst {...props} /> : <CoverageFirst {...props} />}
+      {summary.tone === "bad" || isStop(summary.proposal) ? (
+        <CauseFirst {...props} />
+      ) : (
+        <CoverageFirst {...props} />
+      )}
       <Card title="History">
         <Timeline
           entries={rollout.timeline.toReversed()}
@@ -157,9 +161,32 @@ function ApplicationState({ app, rollout: { status, summary } }: PageProps<"roll
 
 const isCommand = (name: string): name is CommandName => name in commands
 
+const isStop = (proposal: string | undefined): boolean => proposal === "halt" || proposal === "rollback"
+
+const verbs: Readonly<Record<string, string>> = { advance: "Advance", halt: "Halt", rollback: "Roll back" }
+
+/** A button is named after its effect, so the one that applies a proposal has the name of the proposed action. */
+function labelOf(
+  action: string,
+  { commit, phase, proposal }: PageProps<"rollout">["rollout"]["summary"],
+): { readonly label?: string; readonly target?: string } {
+  if (action === "approve" && proposal) return { label: verbs[proposal] ?? proposal, target: commit }
+  if (action === "approve" || action === "rollback") return { target: commit }
+  if (action !== "resume") return {}
+  if (proposal) return { label: `Decline the ${proposal}` }
+  return phase === "holding" ? {} : { label: "Dismiss the suspicion" }
+}
+
 function Actions({ app, rollout, signedIn }: PageProps<"rollout">): VNode {
   const { summary, digest = "", evidence } = rollout
+  const { proposal = "" } = summary
   const lock = app.locks.find((one) => one.rollout === summary.number)
+  const applies = summary.phase === "succeeded" ? "rollback" : "approve"
+  const primary = proposal
+    ? applies
+    : summary.phase === "holding" && !rollout.suggested.includes("approve")
+      ? "resume"
+      : "approve"
   return (
     <div class="inline">
       {lock && !rollout.behind && <UnlockForm app={app.app} lock={lock} />}
@@ -167,12 +194,15 @@ function Actions({ app, rollout, signedIn }: PageProps<"rollout">): VNode {
         <CommandForm
           app={app.app}
           command={action === "resume" ? "resume-rollout" : action}
-          {...(action === "resume" && summary.phase !== "holding" && { label: "Dismiss the suspicion" })}
-          target={action === "approve" || action === "rollback" ? summary.commit : ""}
+          {...labelOf(action, summary)}
           consequences={rollout.consequences[action]}
-          fixed={{ rollout: String(summary.number), ...(action === "approve" && { digest, evidence }) }}
+          fixed={{
+            rollout: String(summary.number),
+            ...(action === "approve" && { digest, evidence }),
+            ...((action === "approve" || action === "resume") && { proposal }),
+          }}
           promptsForName={action === "approve" && rollout.notAuthor === true && typeof signedIn !== "string"}
-          primary={!lock && (action === "approve" || (action === "resume" && summary.phase === "holding"))}
+          primary={!lock && action === primary}
         />
       ))}
     </div>

@@ -52,6 +52,8 @@ const DecisionRecordView = Type.Object({
   truth: maybe(Type.String()),
   /** Whether the decision was right; absent while that is unknown. */
   right: maybe(Type.Boolean()),
+  /** The commands that confirm the release as bad or as good, while nobody has. */
+  confirm: maybe(Type.Object({ bad: Type.String(), good: Type.String() })),
 })
 
 export const RecordView = Type.Object({

@@ -4,9 +4,12 @@ import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { isDeclaredIrreversible } from "../../core/releases/data-barrier.ts"
 import { undoingSettings } from "../../core/releases/revert-configuration.ts"
+import { evidenceToOverrule } from "../../core/rollout/overruled.ts"
 import { isInterruptible } from "../../core/rollout/release-command.ts"
 import { fallbackPool } from "../../core/rollout/rollback.ts"
 import type { Application } from "../../core/state/application.ts"
+import { nameOf } from "../../core/state/names.ts"
+import { proposedStop } from "../../core/state/proposal.ts"
 import { type Rollout, regionPolicy, terminal } from "../../core/state/rollout.ts"
 import { percent } from "../../core/status/text.ts"
 import { costView } from "./cost.ts"
@@ -18,13 +21,28 @@ import { settingConsequences } from "./rollback-settings.ts"
 export function consequencesOf(app: Application, rollout: Rollout, action: string, at: Instant): string[] {
   const commit = shortCommit(rollout.release)
   const { region, phase } = rollout
+  const proposed = proposedStop(rollout)?.action
   switch (action) {
     case "approve":
+      if (proposed)
+        return [
+          `the proposed ${proposed} of ${commit} is applied, which the track record counts as agreement`,
+          ...consequencesOf(app, rollout, proposed, at),
+        ]
       return phase.name === "holding"
-        ? [`the pending action is applied in ${region}: ${phase.hold.proposal ?? "continue"}`, ...voidWhen]
+        ? [`${commit} advances to its next step in ${region}, or completes its rollout`, ...voidWhen]
         : [...goesOn(rollout, commit), ...costView(app, rollout, at).says, ...voidWhen]
     case "reject":
-      return [`${commit} is not deployed to ${region}; traffic is unaffected`]
+      if (phase.name === "queued") return [`${commit} is not deployed to ${region}; traffic is unaffected`]
+      return [
+        `${commit} is rolled back`,
+        ...consequencesOf(app, rollout, "rollback", at),
+        ...(proposed
+          ? [
+              `to decline the proposed ${proposed} and keep ${commit}, run instead: immunity resume ${nameOf(app)}#${rollout.number}`,
+            ]
+          : []),
+      ]
     case "halt":
       return [
         ...trafficBack(app, rollout),
@@ -49,9 +67,14 @@ export function consequencesOf(app: Application, rollout: Rollout, action: strin
       )
     case "resume":
       return [
-        ...(rollout.phase.name === "succeeded"
+        ...(proposed
+          ? [`the proposed ${proposed} is declined, which the track record counts as disagreement`]
+          : []),
+        ...(phase.name === "succeeded"
           ? []
-          : [`${commit} continues from its current step in ${region}, with the same analysis`]),
+          : proposed
+            ? declining(rollout, commit)
+            : [`${commit} continues from its current step in ${region}, with the same analysis`]),
         ...(rollout.suspicion
           ? [
               `the suspicion is dismissed, and ${commit} is no longer rolled back for this kind of symptom in ${region}`,
@@ -71,6 +94,15 @@ export function consequencesOf(app: Application, rollout: Rollout, action: strin
     default:
       return []
   }
+}
+
+function declining(rollout: Rollout, commit: string): string[] {
+  const { metrics, tests } = evidenceToOverrule(rollout)
+  const names = [...metrics.map(({ metric }) => metric), ...tests.map((name) => `test ${name}`)]
+  return [
+    `${commit} continues from its current step in ${rollout.region}, and can reach all of its users`,
+    `the present findings${names.length > 0 ? ` (${names.join(", ")})` : ""} no longer stop this rollout; new or much graver harm still does`,
+  ]
 }
 
 function fromArtifact(app: Application, rollout: Rollout, at: Instant): string[] | undefined {

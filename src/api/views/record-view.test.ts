@@ -36,7 +36,10 @@ it("proposes automatic rollbacks after seven confirmed bad commits, and applies 
   expect(adoption).toEqual(
     expect.arrayContaining([
       expect.objectContaining({ step: "decisions on record", done: false, sentence: "7 decisions so far" }),
-      expect.objectContaining({ step: "automation", sentence: "automatic: advance" }),
+      expect.objectContaining({
+        step: "automation",
+        sentence: "automatic: advance; proposed to an operator: halt, rollback",
+      }),
     ]),
   )
 

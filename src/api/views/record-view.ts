@@ -1,5 +1,6 @@
 import { adoptionOf } from "../../core/learning/adoption.ts"
 import { type ActionRecord, actionRecords } from "../../core/learning/automation.ts"
+import { reviewsOf } from "../../core/learning/decisions.ts"
 import type { History, PastRollout } from "../../core/learning/history.ts"
 import { metricRecords } from "../../core/learning/ledger.ts"
 import { shortCommit } from "../../core/model/ids.ts"
@@ -40,30 +41,35 @@ export function recordView(
       spent: Number(spent.toFixed(3)),
       sentence: `The false-alarm budget for all applications is ${most} per 30 days, of which ${spent.toFixed(2)} is used.`,
     },
-    decisions: rollouts.flatMap(decisionOf).slice(-maxDecisions).reverse(),
+    decisions: rollouts
+      .flatMap((past) => decisionsOf(nameOf(app), past))
+      .slice(-maxDecisions)
+      .reverse(),
   }
 }
 
-function decisionOf(past: PastRollout): RecordView["decisions"] {
-  const { decided, truth, rollout, region, release, subject, outcome } = past
-  if (!decided) return []
-  const { action, autonomy, because, at } = decided
-  const known = truth?.bad === undefined ? undefined : truth.bad === (action !== "advance")
-  return [
-    {
-      rollout,
-      region,
-      commit: shortCommit(release),
-      subject,
-      at,
-      action,
-      autonomy,
-      because,
-      outcome,
-      ...(truth && { truth: `${wordOf(truth.bad)}: ${truth.because}` }),
-      ...(known === undefined ? {} : { right: known }),
-    },
-  ]
+function decisionsOf(app: string, past: PastRollout): RecordView["decisions"] {
+  const { rollout, region, release, subject, outcome } = past
+  return reviewsOf(past).map(({ action, autonomy, because, at, truth, isRight }) => ({
+    rollout,
+    region,
+    commit: shortCommit(release),
+    subject,
+    at,
+    action,
+    autonomy,
+    because,
+    outcome,
+    ...(truth && { truth: `${wordOf(truth.bad)}: ${truth.because}` }),
+    ...(isRight === undefined ? {} : { right: isRight }),
+    ...(!truth && outcome !== "under-way" && { confirm: confirmationsOf(`${app}#${rollout}`, action) }),
+  }))
+}
+
+function confirmationsOf(target: string, action: string): { readonly bad: string; readonly good: string } {
+  const command = (finding: string): string =>
+    `immunity incident add ${target} --finding ${finding} --reason WHY`
+  return { bad: command("bad"), good: command(action === "advance" ? "good" : "false-alarm") }
 }
 
 const wordOf = (bad: boolean | undefined): string =>

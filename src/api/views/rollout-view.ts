@@ -11,6 +11,7 @@ import { recoveryAdvice, whyBehind } from "../../core/operations/stale-journal.t
 import { awaitsApproval, explainQueueHalt, pendingCheck } from "../../core/rollout/queued-checks.ts"
 import type { Application } from "../../core/state/application.ts"
 import { nameOf } from "../../core/state/names.ts"
+import { proposedStop } from "../../core/state/proposal.ts"
 import {
   type Rollout,
   requiredTime,
@@ -21,6 +22,7 @@ import {
 } from "../../core/state/rollout.ts"
 import { lastDrill } from "../../core/status/idle.ts"
 import { acceptable, decisionsAbout, needsOperator } from "../../core/status/operator-actions.ts"
+import { openProposal } from "../../core/status/proposals.ts"
 import { describeRollout, rolloutState, runsReleaseCommand } from "../../core/status/rollout-state.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
@@ -67,6 +69,7 @@ export function summaryOf(
     wait: runsReleaseCommand(app, rollout) ? undefined : (waitOf(rollout) ?? contractWaitOf(app, rollout)),
     migration: kindOf(rollout),
     asks: needsOperator(rollout),
+    proposal: openProposal(app, rollout)?.action,
   }
 }
 
@@ -237,7 +240,8 @@ function actionsFor(app: Application, rollout: Rollout): string[] {
   if (app.removed || app.ahead) return []
   if (phase.name === "queued") return awaitsApproval(rollout) ? ["approve", "reject"] : ["halt"]
   if (phase.name === "holding") {
-    const decisions = phase.hold.proposal !== undefined ? ["approve", "reject"] : ["resume"]
+    const declines = proposedStop(rollout) ? ["resume"] : []
+    const decisions = phase.hold.proposal !== undefined ? ["approve", ...declines, "reject"] : ["resume"]
     return phase.hold.why === "halted" ? [...decisions, "rollback"] : [...decisions, "halt", "rollback"]
   }
   if (underway(phase)) return ["halt", "rollback"]

@@ -5,7 +5,7 @@ import { shortCommit } from "../../core/model/ids.ts"
 import { unreachable } from "../../core/model/unreachable.ts"
 import { verdictLabels } from "../../core/model/verdict.ts"
 import type { Event } from "../../core/state/events.ts"
-import { holdName } from "../../core/status/rollout-state.ts"
+import { holdTitle } from "../../core/status/rollout-state.ts"
 import { causeLabels, experimentLabels } from "../../core/status/suspicions.ts"
 import { percent } from "../../core/status/text.ts"
 import { describeServiceEvent } from "./services.ts"
@@ -202,9 +202,9 @@ export function titleOf(event: Event): string {
     case "window-extended":
       return "Analysis extended: not enough evidence yet"
     case "held":
-      return event.hold.why === "halted" ? "Halted" : `${holdName(event.hold)}: ${event.hold.because}`
+      return event.hold.why === "halted" ? "Halted" : `${holdTitle(event.hold)}: ${event.hold.because}`
     case "hold-ended":
-      return "Rollout resumed"
+      return event.declined ? `Proposed ${event.declined.action} declined` : "Rollout resumed"
     case "experiment-started":
       return `Experiment: ${experimentLabels[event.experiment]}`
     case "harm-reported":
@@ -246,7 +246,10 @@ export function titleOf(event: Event): string {
         ? `Bisection found the faulty commit ${shortCommit(event.fault)}`
         : "Bisection ended without a result"
     case "incident-reported":
-      return `Incident reported for rollout ${event.rollout}`
+      if (event.finding === "other") return `Rollout ${event.rollout} was not the cause`
+      return event.finding === "false-alarm"
+        ? `Rollout ${event.rollout} confirmed as good`
+        : `Incident reported for rollout ${event.rollout}`
     case "automation-changed":
       return event.automatic ? `${event.action} is now automatic` : `${event.action} requires approval again`
     case "quarantined":

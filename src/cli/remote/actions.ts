@@ -72,7 +72,7 @@ export function addActions(program: Command): void {
     declare(program, name, { run: own[name], print: formatters[name] })
 }
 
-type Seen = { readonly digest?: string; readonly evidence?: string }
+type Seen = { readonly digest?: string; readonly evidence?: string; readonly proposal?: string }
 
 /** A command on one rollout; an approval holds only for the state that was shown. */
 async function actOnRollout(name: CommandName, target: string, options: ActionOptions & Seen): Promise<void> {
@@ -88,9 +88,10 @@ async function actOnRollout(name: CommandName, target: string, options: ActionOp
     const next = view.queueAdvice ?? `Available actions: ${possible}`
     throw new Stop(exit.refused, `cannot ${verb} ${app}#${number}: ${view.summary.sentence} ${next}`)
   }
-  await consent(options, `${verb} ${app}#${number} (${view.summary.commit})`, consequences)
-  const { digest = view.digest, evidence = view.evidence } = options
-  const bound = verb === "approve" ? { digest, evidence } : {}
+  const { commit, proposal: shown } = view.summary
+  await consent(options, `${headingOf(verb, shown)} ${app}#${number} (${commit})`, consequences)
+  const { digest = view.digest, evidence = view.evidence, proposal = shown } = options
+  const bound = verb === "approve" ? { digest, evidence, proposal } : verb === "resume" ? { proposal } : {}
   const done = await send(options, name, { app, n: number, reason: options.reason, ...bound })
   if (options.detach || verb === "reject") return print(options, done, () => line("accepted"))
   if (name === "bisect") return followSearch(options, app, Number(number), limit)
@@ -100,6 +101,13 @@ async function actOnRollout(name: CommandName, target: string, options: ActionOp
   }
   const next = verb === "retry" ? await newestAttempt(options, view) : Number(number)
   await followRollout(options, app, next, verb, limit)
+}
+
+function headingOf(verb: string, proposal: string | undefined): string {
+  if (proposal === undefined) return verb
+  if (verb === "approve") return `apply the proposed ${proposal} of`
+  if (verb === "resume") return `decline the proposed ${proposal} of`
+  return verb === "reject" ? "reject and roll back" : verb
 }
 
 function rollback(target: string, options: RollbackOptions): Promise<void> {
@@ -205,13 +213,20 @@ async function releasePools(
   print(options, done, () => line("accepted"))
 }
 
-type Incident = ActionOptions & { readonly release?: string; readonly at?: string }
+type Incident = ActionOptions & { readonly release?: string; readonly at?: string; readonly finding?: string }
 
 async function reportIncident(target: string | undefined, options: Incident): Promise<void> {
-  const { release, reason, at } = options
+  const { release, reason, at, finding = "bad" } = options
   const { app, number } = split(target ?? release ?? "")
-  const consequences = commands["report-incident"].consequences?.({}) ?? []
-  await consent(options, `report that ${app}#${number} caused an incident`, consequences)
-  const done = await send(options, "report-incident", { app, n: number, reason, at })
+  const consequences = commands["report-incident"].consequences?.({ finding }) ?? []
+  const what = finding === "bad" ? "caused an incident" : "was not at fault"
+  await consent(options, `report that ${app}#${number} ${what}`, consequences)
+  const done = await send(options, "report-incident", {
+    app,
+    n: number,
+    reason,
+    at,
+    finding: options.finding,
+  })
   print(options, done, () => line("accepted"))
 }

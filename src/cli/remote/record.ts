@@ -40,6 +40,7 @@ export function addRecord(program: Command): void {
         line(
           `\n${known.filter(({ right }) => right).length} of ${known.length} decisions with a known outcome were correct`,
         )
+      askForOutcomes(dry)
     })
   })
 }
@@ -65,6 +66,23 @@ function printRecord({ metrics, actions, decisions, flaky, falseAlarms }: Record
   line()
   line(falseAlarms.sentence)
   for (const decision of decisions.slice(0, 10)) printDecision(decision)
+  askForOutcomes(decisions.slice(0, 10))
+}
+
+const maxQuestions = 5
+
+/** Alarms come first, because their outcomes decide whether Immunity may halt and roll back by itself. */
+function askForOutcomes(decisions: RecordView["decisions"]): void {
+  const open = decisions
+    .filter(({ confirm }) => confirm)
+    .toSorted((a, b) => Number(a.action === "advance") - Number(b.action === "advance"))
+    .filter((one, i, all) => all.findIndex(({ rollout }) => rollout === one.rollout) === i)
+  for (const { rollout, commit, action, because, confirm } of open.slice(0, maxQuestions)) {
+    line(`\nWas #${rollout} (${commit}) bad? Immunity decided on ${action}: ${because}`)
+    line(`  yes: ${confirm?.bad}`)
+    line(`  no:  ${confirm?.good}`)
+  }
+  if (open.length > maxQuestions) line(`\nUnconfirmed outcomes besides these: ${open.length - maxQuestions}`)
 }
 
 const shareOf = ({ right, of }: Rate): string => (of === 0 ? "-" : `${right} of ${of}`)

@@ -1,5 +1,6 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import { autonomyOf } from "../decision/autonomy.ts"
+import { stopsRelease } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import type { Duration } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
@@ -7,6 +8,7 @@ import { advanceStep } from "../rollout/advance.ts"
 import { cannotRollBack, endPassingHold, holdRollout, propose } from "../rollout/hold.ts"
 import { fallbackPool, rollBackInconclusive } from "../rollout/rollback.ts"
 import { stop } from "../rollout/stop.ts"
+import { proposedStop } from "../state/proposal.ts"
 import { type Decision, type Hold, type Rollout, regionPolicy } from "../state/rollout.ts"
 import type { Check } from "./check.ts"
 import type { Outcome } from "./choose-action.ts"
@@ -19,7 +21,10 @@ const defaultNoDataTimeout: Duration = 10 * 60_000
 export function applyDecision(draft: Draft, check: Check, { decision, isDue }: Outcome): void {
   const rollout = draft.rollout(check.rollout.number)
   if (!rollout) return
-  if (isDryRun(draft, rollout, decision)) {
+  const isRecordedOnly = isDryRun(draft, rollout, decision)
+  // A proposed halt or rollback stays until it is answered, or until the release is stopped.
+  if (proposedStop(rollout) && (isRecordedOnly || !stopsRelease(decision.action))) return
+  if (isRecordedOnly) {
     const autonomy = autonomyOf(draft, rollout, "advance") === "manual" ? "manual" : "auto"
     return advance(draft, rollout, { ...decision, action: "advance", autonomy }, isDue)
   }

@@ -5,6 +5,7 @@ import type { Instant } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Verdict } from "../model/verdict.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
+import { withoutOverruled, withoutOverruledHarm } from "../rollout/overruled.ts"
 import type { AnalysisFact } from "../state/input.ts"
 import {
   isHeldForOutage,
@@ -59,20 +60,29 @@ export function checkOf(draft: Draft, result: AnalysisFact): Check | undefined {
   const isBake = fact.stage === "baking"
   const hasKnownTraffic = !isBake || !fact.routesUnknown
   // No experiment starts while requests are only mirrored, so nothing would end the wait.
-  const history = fact.stage === "mirroring" ? undefined : judgeHistory(rollout, fact.assessment)
+  const history =
+    fact.stage === "mirroring"
+      ? undefined
+      : judgeHistory(rollout, withoutOverruledHarm(rollout, fact.assessment ?? {}))
   const judged = [...fact.verdicts, ...(history?.verdicts ?? [])]
   const hints = hintsOf(rollout, fact)
   const isPending =
-    judged.some(({ pending }) => pending) && autonomyOf(draft, rollout, "advance") !== "dry-run"
+    withoutOverruled(rollout, judged).some(({ pending }) => pending) &&
+    autonomyOf(draft, rollout, "advance") !== "dry-run"
   const hasElapsed =
     window !== undefined && fact.observed >= requiredTime(window, draft.limits.slower !== undefined)
   const isOver = hasKnownTraffic && hasElapsed && !isPending
   const withUnmeasured = markUnmeasured(draft.state, rollout, phase, judged)
   // One side may report later than the other, so it has until the end of the window.
   const verdicts = isOver ? withUnmeasured : judged
-  const rampBudget = window && budgetFor(rollout, phase, withUnmeasured, fact.isIncomplete === true)
+  // Overruled harm fits no budget, so each step then takes its whole window.
+  const hasBudget = window !== undefined && rollout.overruled === undefined
+  const rampBudget = hasBudget
+    ? budgetFor(rollout, phase, withUnmeasured, fact.isIncomplete === true)
+    : undefined
   // Trouble in several applications at once is no time for shortcuts, and a ramp has its own budget.
-  const isFixed = !window || !hasKnownTraffic || draft.limits.slower !== undefined || rampBudget !== undefined
+  const isFixed =
+    !hasBudget || !hasKnownTraffic || draft.limits.slower !== undefined || rampBudget !== undefined
   return {
     fact,
     rollout,
@@ -81,7 +91,7 @@ export function checkOf(draft: Draft, result: AnalysisFact): Check | undefined {
     hasKnownTraffic,
     isOver,
     verdicts,
-    decisive: verdicts.filter(
+    decisive: withoutOverruled(rollout, verdicts).filter(
       (verdict) =>
         // Only an experiment can confirm `history`, so its absence of a finding speaks for nothing.
         !(verdict.kind === "ok" && history?.verdicts.includes(verdict)) &&

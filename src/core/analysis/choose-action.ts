@@ -1,8 +1,10 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import { actionFor } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
+import type { DecisionTable } from "../model/policy.ts"
 import { errorVerdict, escapeFailingBaseline } from "../rollout/failing-baseline.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
+import { isOverruled, overruledRules } from "../rollout/overruled.ts"
 import { web } from "../state/process-types.ts"
 import { stableAfter } from "../state/restarts.ts"
 import type { Decision } from "../state/rollout.ts"
@@ -35,12 +37,28 @@ function consultTable(draft: Draft, check: Check): Decision {
   const { rollout, decisive, fact } = check
   if (decisive.length === 0 && !fact.sourceBroken)
     return decisionOf(draft, check, "advance", "none", "no metrics apply here, and no instance is failing")
-  const { action, rule, because } = actionFor(rollout.policy.decisions, decisive, {
+  const { action, rule, because } = actionFor(tableFor(check), decisive, {
     sourceBroken: fact.sourceBroken,
     failingInstances: describeFailingInstances(draft, check),
     isIrreversible: cannotRollBack(draft, rollout),
   })
-  return decisionOf(draft, check, action, rule, because)
+  const overruled = check.verdicts.filter((one) => one.kind === "worse" && isOverruled(rollout, one))
+  const reason =
+    action === "advance" && overruled.length > 0
+      ? `nothing is worse except what an operator has overruled: ${overruled.map(({ metric }) => metric).join(", ")}`
+      : because
+  return decisionOf(draft, check, action, rule, reason)
+}
+
+/** Without the rows that an operator has overruled, unless a metric has become worse since. */
+function tableFor({ rollout, decisive }: Check): DecisionTable {
+  const table = rollout.policy.decisions
+  const overruled = overruledRules(rollout)
+  if (overruled.length === 0 || decisive.some(({ kind }) => kind === "worse")) return table
+  return {
+    rules: table.rules.filter(({ id }) => !overruled.includes(id)),
+    fallback: overruled.includes("default") ? "hold" : table.fallback,
+  }
 }
 
 /** The budget of a ramp decides between advancing and extending; other actions stay as the table says. */

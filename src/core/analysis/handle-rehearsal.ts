@@ -2,6 +2,7 @@ import { autonomyOf } from "../decision/autonomy.ts"
 import { actionFor } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { type Verdict, worstRegression } from "../model/verdict.ts"
+import { withoutOverruled } from "../rollout/overruled.ts"
 import { isRehearsing } from "../rollout/rehearsal.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { stop } from "../rollout/stop.ts"
@@ -14,7 +15,7 @@ export function handleRehearsal(draft: Draft, fact: AnalysisFact): void {
   if (!rollout || !isRehearsing(draft.state, rollout)) return
   if ((fact.comparedSince ?? 0) < (rollout.comparedSince ?? 0)) return
   const { stage, verdicts, evidence } = fact
-  const decision = decisionFrom(draft, rollout, verdicts)
+  const decision = decisionFrom(draft, rollout, withoutOverruled(rollout, verdicts))
   const passes = decision.action === "advance" || decision.autonomy === "dry-run"
   const requests = passes && { requests: verdicts[0]?.canary?.samples ?? 0 }
   const evaluation = {

@@ -86,7 +86,11 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
       return active ? phase({ name: "holding", since: at, during: active, hold: event.hold }) : rollout
     }
     case "hold-ended":
-      return resumed(rollout, recorded, event.afresh)
+      return resumed(
+        event.declined ? { ...rollout, overruled: event.declined.overruled } : rollout,
+        recorded,
+        event.afresh,
+      )
     case "bake-started": {
       const { bake } = regionPolicy(rollout)
       const window = windowOf(rollout.expedited ? Math.min(bake, expeditedBake) : bake)

@@ -1,7 +1,10 @@
 import { expect, it } from "vitest"
 import { analysisSettings as settings } from "../../testing/analysis-settings.ts"
+import { CoreWorld } from "../../testing/core-world.ts"
 import { decide } from "../decide.ts"
 import { evolve } from "../evolve.ts"
+import { reviewsOf } from "../learning/decisions.ts"
+import { emptyHistory, learn } from "../learning/history.ts"
 import type { Autonomy } from "../model/policy.ts"
 import type { VerdictKind } from "../model/verdict.ts"
 import type { Application } from "../state/application.ts"
@@ -9,6 +12,7 @@ import { emptyApplication } from "../state/empty-application.ts"
 import type { Progress } from "../state/external.ts"
 import type { Command, Fact } from "../state/input.ts"
 import type { Limits } from "../state/limits.ts"
+import { statusOf } from "../status/status.ts"
 import { conclude } from "./conclude.ts"
 import { rollbackCalls } from "./rollback.ts"
 import { matchersOf } from "./selectors.ts"
@@ -116,4 +120,23 @@ it.each([
   const ok = progress("ok")
   const latency = progress("unsure").verdicts.map((one) => ({ ...one, metric: "latency_p95", logEvidence }))
   expect(conclude(settings, { ...ok, verdicts: [...ok.verdicts, ...latency] })?.outcome).toBe(outcome)
+})
+
+it.each([
+  [{ type: "rollback-analysis", reason: "broken" }, true],
+  [{ type: "unlock", lock: 1, reason: "fine", preventive: undefined, finding: "false-alarm" }, false],
+  [{ type: "unlock", lock: 1, reason: "a fix follows", preventive: undefined }, undefined],
+] as const)("a proposed rollback has two answers, and the record counts %o", (answer, isRight) => {
+  const world = new CoreWorld("shop")
+  world.dispatch({ type: "protect", protection: { settings, mode: "manual", notify: [] } })
+  world.dispatch(start)
+  world.dispatch(failure, "immunity")
+  const { action } = statusOf({ app: world.state, conditions: [], at: world.now })
+  expect(action).toContain("immunity analysis rollback shop")
+  expect(action).toMatch(
+    /To decline the proposed rollback.* immunity lock release shop 1 --finding false-alarm/,
+  )
+  expect(world.dispatch(answer).refused).toBeUndefined()
+  const { rollouts } = world.events.reduce(learn, emptyHistory)
+  expect(rollouts.flatMap(reviewsOf)).toMatchObject([{ action: "rollback", isRight }])
 })

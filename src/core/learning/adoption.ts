@@ -1,6 +1,9 @@
+import { autonomyFor } from "../decision/autonomy.ts"
+import type { Autonomy, EarnedAction, Policy } from "../model/policy.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import type { ActionRecord } from "./automation.ts"
+import { reviewsOf } from "./decisions.ts"
 import { differencesFromProduction } from "./differences.ts"
 import type { History } from "./history.ts"
 
@@ -25,14 +28,14 @@ export function adoptionOf(
   const policy = newestRelease(app)?.policy
   if (!policy) return []
   const own = policy.metrics.filter(({ source }) => source.type !== "router" && source.type !== "agent")
-  const decided = rollouts.filter(({ decided }) => decided !== undefined)
-  const known = decided.filter(({ truth }) => truth?.bad !== undefined)
+  const decided = rollouts.flatMap(reviewsOf)
+  const known = decided.filter(({ isRight }) => isRight !== undefined)
   const rehearsed = policy.regions.some(({ production, mirror }) => !production && mirror !== undefined)
   const different = differencesFromProduction(policy)
   const differs = different.length === 0 ? "" : `; it differs from production in ${different.join(", ")}`
-  const { advance, halt, rollback } = policy.autonomy
-  const levels = { advance, halt, rollback }
-  const automatic = records.filter(({ action }) => levels[action] === "auto" || app.earned?.includes(action))
+  const levels = records.map(({ action }) => ({ action, level: levelOf(policy, action, app.earned) }))
+  const actionsAt = (wanted: Autonomy): readonly string[] =>
+    levels.flatMap(({ action, level }) => (level === wanted ? action : []))
   const step = (name: string, done: boolean, sentence: string, next: string): Step => ({
     step: name,
     done,
@@ -58,7 +61,7 @@ export function adoptionOf(
       "known truth",
       known.length >= fewest,
       `${known.length} decisions have a confirmed outcome`,
-      "pass --finding when you release a lock, and report incidents with immunity incident add",
+      "pass --finding when you release a lock, and confirm the other outcomes that immunity record lists",
     ),
     step(
       "rehearsal",
@@ -70,11 +73,28 @@ export function adoptionOf(
     ),
     step(
       "automation",
-      automatic.length === records.length,
-      automatic.length === 0
-        ? "every action requires approval"
-        : `automatic: ${automatic.map(({ action }) => action).join(", ")}`,
-      "set autonomy to manual, then check which actions can be automated: immunity record",
+      actionsAt("auto").length === records.length,
+      autonomies
+        .filter((level) => actionsAt(level).length > 0)
+        .map((level) => `${labels[level]}: ${actionsAt(level).join(", ")}`)
+        .join("; "),
+      actionsAt("dry-run").length > 0
+        ? "set autonomy to manual, so that an operator applies or declines each action"
+        : "check which actions can be automated: immunity record",
     ),
   ]
+}
+
+const autonomies: readonly Autonomy[] = ["auto", "manual", "dry-run"]
+
+const labels: Readonly<Record<Autonomy, string>> = {
+  auto: "automatic",
+  manual: "proposed to an operator",
+  "dry-run": "only recorded (dry run)",
+}
+
+/** The least autonomy that an action has in any region. */
+function levelOf(policy: Policy, action: EarnedAction, earned: Application["earned"]): Autonomy {
+  const levels = policy.regions.map(({ name }) => autonomyFor(policy, name, action, earned))
+  return autonomies.findLast((level) => levels.includes(level)) ?? policy.autonomy[action]
 }

@@ -2,6 +2,7 @@ import type { EarnedAction } from "../model/policy.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import { type Cases, evidenceAbove, evidenceBelow } from "./agreement.ts"
+import { reviewsOf } from "./decisions.ts"
 import type { History, PastRollout } from "./history.ts"
 
 const earnedActions: readonly EarnedAction[] = ["advance", "halt", "rollback"]
@@ -30,9 +31,7 @@ export type ActionRecord = Cases & {
 
 /** Whether each decided case of an action agreed with the truth, oldest first; unknown truths are left out. */
 const casesOf = (rollouts: readonly PastRollout[], action: EarnedAction): readonly boolean[] =>
-  rollouts.flatMap(({ decided, truth }) =>
-    decided?.action !== action || truth?.bad === undefined ? [] : [truth.bad === (action !== "advance")],
-  )
+  rollouts.flatMap(reviewsOf).flatMap((review) => (review.action === action ? (review.isRight ?? []) : []))
 
 const countOf = (cases: readonly boolean[]): Cases => {
   const agreed = cases.filter(Boolean).length

@@ -1,21 +1,23 @@
+import { stopsRelease } from "../decision/decide-action.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { CommitId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { LockOutcome } from "../model/lock-outcome.ts"
+import { historyName } from "../model/signal-table.ts"
 import { isRepeated, testOf } from "../model/test-jobs.ts"
 import type { Instant } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Event, Recorded } from "../state/events.ts"
-import type { Decision, Evaluation } from "../state/rollout.ts"
-
-/** Whether a release was bad, and how that became known. */
-export type Truth = {
-  /** Undefined: its trouble had another cause, so it teaches nothing about the release. */
-  readonly bad: boolean | undefined
-  /** An operator's finding outweighs a revert, which outweighs the rollout's outcome. */
-  readonly by: "person" | "revert" | "outcome"
-  readonly because: string
-  readonly at: Instant
-}
+import { proposesRollback } from "../state/proposal.ts"
+import type { Evaluation, Hold } from "../state/rollout.ts"
+import {
+  type Decisions,
+  isAgainst,
+  type Truth,
+  weigh,
+  withDecision,
+  withProposal,
+  withSuccess,
+} from "./decisions.ts"
 
 /** One metric across all evaluations of a rollout. */
 export type PastMetric = {
@@ -28,7 +30,7 @@ export type PastMetric = {
 }
 
 /** One rollout as the product learns from it. */
-export type PastRollout = {
+export type PastRollout = Decisions & {
   readonly rollout: RolloutNumber
   readonly region: RegionName
   readonly release: ReleaseId
@@ -37,9 +39,6 @@ export type PastRollout = {
   readonly endedAt?: Instant | undefined
   readonly outcome: "under-way" | "succeeded" | "taken-back" | "not-proven" | "no-outcome"
   readonly metrics: Readonly<Record<string, PastMetric>>
-  /** The first decision to halt or roll back, else to advance. */
-  readonly decided?: (Decision & { readonly at: Instant }) | undefined
-  readonly truth?: Truth | undefined
 }
 
 /** The lessons of one application's journal: its rollouts, oldest first. */
@@ -65,7 +64,8 @@ const maxRollouts = 1_000
 const maxSubjects = 100
 
 /** The history after one more event; events that teach nothing change nothing. */
-export function learn(history: History, { event, at, by }: Recorded): History {
+export function learn(history: History, recorded: Recorded): History {
+  const { event, at, by, because } = recorded
   switch (event.type) {
     case "commit-found":
       return reverted({ ...history, subjects: withSubject(history.subjects, event) }, event, at)
@@ -80,35 +80,45 @@ export function learn(history: History, { event, at, by }: Recorded): History {
         event.release,
       )
     case "analysis-ended":
-      return inRollout(history, event.analysis, (past) => ({
-        ...afterEvaluation(
-          event.outcome === "pass"
-            ? weigh(past, { bad: false, by: "outcome", because: "it passed its analysis", at })
-            : past,
-          { ...event, at },
-        ),
-        outcome: event.outcome === "pass" ? "succeeded" : "no-outcome",
-        endedAt: at,
-      }))
+      return inRollout(history, event.analysis, (past) => {
+        const judged = afterEvaluation(past, { ...event, at })
+        return event.outcome === "pass"
+          ? { ...withSuccess(judged, "it passed its analysis", at), outcome: "succeeded", endedAt: at }
+          : { ...judged, outcome: "no-outcome", endedAt: at }
+      })
     case "analysis-rollback":
-      return event.state === "done"
-        ? inRollout(history, event.analysis, (past) => ({ ...past, outcome: "taken-back" }))
-        : history
+      return inRollout(history, event.analysis, (past) => {
+        const isRequested = event.attempts === 0 && !event.automatic
+        const next = isRequested ? weigh(past, outcomeOf(true, "rolled back", recorded)) : past
+        return event.state === "done" ? { ...next, outcome: "taken-back" } : next
+      })
     case "evaluated":
       return inRollout(history, event.rollout, (past) => afterEvaluation(past, event.evaluation))
+    case "held":
+      return inRollout(history, event.rollout, (past) => held(past, event.hold, recorded))
+    case "hold-ended":
+      return inRollout(history, event.rollout, (past) => resumed(past, event, recorded))
+    case "harm-reported":
+      return inRollout(history, event.rollout, (past) => {
+        if (past.outcome !== "succeeded" || !proposesRollback(event)) return past
+        const autonomy = past.decided?.autonomy === "dry-run" ? "dry-run" : "manual"
+        return withProposal(past, { action: "rollback", rule: historyName, because, autonomy, at }, true)
+      })
+    case "suspicion-ended":
+      return inRollout(history, event.rollout, (past) => {
+        if (past.outcome !== "succeeded" || past.proposal !== "open") return past
+        return event.dismissed && by !== system ? declined(past, recorded) : { ...past, proposal: undefined }
+      })
     case "rollout-succeeded":
       return inRollout(history, event.rollout, (past) => ({
-        ...weigh(past, {
-          bad: false,
-          by: "outcome",
-          because: "it was fully deployed and not rolled back",
-          at,
-        }),
+        ...withSuccess(past, "it was fully deployed and not rolled back", at),
         outcome: "succeeded",
         endedAt: at,
       }))
     case "abort-started":
-      return inRollout(history, event.rollout, (past) => aborted(past, event, at, by))
+      return inRollout(history, event.rollout, (past) =>
+        aborted(past, event, recorded, isTakenBackElsewhere(history, past, at)),
+      )
     case "rollout-cancelled":
     case "rollout-superseded":
       return inRollout(history, event.rollout, (past) => ({ ...past, outcome: "no-outcome", endedAt: at }))
@@ -134,7 +144,12 @@ export function learn(history: History, { event, at, by }: Recorded): History {
     }
     case "incident-reported":
       return inRollout(history, event.rollout, (past) =>
-        weigh(past, { bad: true, by: "person", because: `${by}: ${event.reason}`, at: event.at }),
+        weigh(past, {
+          bad: badIn(event.finding ?? "bad"),
+          by: "person",
+          because: `${by}: ${event.reason}`,
+          at: event.at,
+        }),
       )
     default:
       return history
@@ -171,12 +186,6 @@ function badIn(finding: LockOutcome): boolean | undefined {
       return unreachable(finding)
   }
 }
-
-const weight = { outcome: 0, revert: 1, person: 2 } as const
-
-/** The newest truth of the heaviest kind holds. */
-const weigh = (past: PastRollout, truth: Truth): PastRollout =>
-  past.truth && weight[past.truth.by] > weight[truth.by] ? past : { ...past, truth }
 
 function inRollout(
   history: History,
@@ -223,27 +232,81 @@ function afterEvaluation(
       hadData: before?.hadData === true || kind !== "nodata",
     }
   }
-  const isAgainst = (action: string | undefined) => action === "halt" || action === "rollback"
-  const isNew =
-    past.decided === undefined
-      ? isAgainst(decision.action) || decision.action === "advance"
-      : isAgainst(decision.action) && !isAgainst(past.decided.action)
-  return { ...past, metrics, ...(isNew ? { decided: { ...decision, at } } : {}) }
+  return withDecision({ ...past, metrics }, { ...decision, at }, past.outcome === "succeeded")
 }
 
+/** The author of the events that no operator has caused. */
+const system = "immunity"
+
+const outcomeOf = (bad: boolean, what: string, { at, by, because }: Recorded): Truth => ({
+  bad,
+  by: "outcome",
+  because: `${what} by ${by}: ${because}`,
+  at,
+})
+
+/** Only a later finding of an operator outweighs this answer. */
+const declined = (past: PastRollout, recorded: Recorded): PastRollout => ({
+  ...weigh(past, { ...outcomeOf(false, "declined", recorded), by: "person" }),
+  proposal: "declined",
+})
+
+function held(past: PastRollout, { why, proposal, rule, because }: Hold, recorded: Recorded): PastRollout {
+  if (why === "proposal" && proposal && stopsRelease(proposal))
+    return withProposal(
+      past,
+      { action: proposal, rule: rule ?? "none", because, autonomy: "manual", at: recorded.at },
+      false,
+    )
+  const isApplied = why === "halted" && past.proposal === "open" && recorded.by !== system
+  return isApplied ? weigh({ ...past, proposal: undefined }, outcomeOf(true, "halted", recorded)) : past
+}
+
+/** An operator who gives a halted release its traffic back disagrees with the halt. */
+function resumed(
+  past: PastRollout,
+  event: Extract<Event, { type: "hold-ended" }>,
+  recorded: Recorded,
+): PastRollout {
+  if (event.declined) return declined(past, recorded)
+  const overrulesHalt = event.afresh && recorded.by !== system && past.decided?.autonomy !== "dry-run"
+  return overrulesHalt && isAgainst(past) ? weigh(past, outcomeOf(false, "resumed", recorded)) : past
+}
+
+/** `isFollowing`: the release has just been rolled back in another region, where the decision is recorded. */
 function aborted(
   past: PastRollout,
-  { then, automatic, because }: Extract<Event, { type: "abort-started" }>,
-  at: Instant,
-  by: string,
+  { then, automatic, rejected, because }: Extract<Event, { type: "abort-started" }>,
+  recorded: Recorded,
+  isFollowing: boolean,
 ): PastRollout {
+  const { at, by } = recorded
   const outcome = then === "not-proven" ? then : then === "cancelled" ? "no-outcome" : "taken-back"
-  const next: PastRollout = { ...past, outcome, endedAt: at }
-  if (outcome !== "taken-back") return next
-  // A rollback after the rollout withdraws the credit for its success, without proving Immunity right.
-  if (automatic) return past.truth?.by === "outcome" ? { ...next, truth: undefined } : next
-  return weigh(next, { bad: true, by: "outcome", because: `rolled back by ${by}: ${because}`, at })
+  const end = { outcome, endedAt: at } as const
+  if (outcome !== "taken-back") return { ...past, ...end }
+  if (automatic) {
+    const decision = { action: "rollback", rule: "none", because, autonomy: "auto", at } as const
+    const next = isFollowing ? past : withDecision(past, decision, past.outcome === "succeeded")
+    // A rollback after the rollout withdraws the credit for its success, without proving Immunity right.
+    return { ...next, ...end, truth: next.truth?.by === "outcome" ? undefined : next.truth }
+  }
+  // Immunity cannot confirm its own decision, and `reject` may be meant for the release or for the proposal.
+  const isUnconfirmed = isAgainst(past) && (rejected || by === system)
+  return { ...(isUnconfirmed ? past : weigh(past, outcomeOf(true, "rolled back", recorded))), ...end }
 }
+
+const isTakenBackElsewhere = (
+  { rollouts }: History,
+  { rollout, release }: PastRollout,
+  at: Instant,
+): boolean =>
+  rollouts.some(
+    (other) =>
+      other.rollout !== rollout &&
+      other.release === release &&
+      other.outcome === "taken-back" &&
+      other.endedAt === at,
+  )
 
 /** Git's `Revert "…"` subject quotes the subject of the reverted commit. */
 function reverted(history: History, event: Extract<Event, { type: "commit-found" }>, at: Instant): History {

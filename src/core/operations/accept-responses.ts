@@ -3,7 +3,7 @@ import { declaredChanges, haltingChanges } from "../releases/intended-changes.ts
 import { pathProblem } from "../responses/accepted.ts"
 import { pendingCheck } from "../rollout/queued-checks.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { resume } from "./rollout-commands.ts"
+import { continueRollout } from "./rollout-commands.ts"
 
 /** The limit of manually accepted paths per release; more belong in immunity.yaml. */
 const maxAccepted = 100
@@ -54,7 +54,7 @@ function resumeIfAccepted(draft: Draft, rollout: Rollout, reason: string): void 
   if (lock && !rollout.policy.lock.preventiveAction)
     draft.add({ type: "unlocked", lock: lock.id, reason, preventive: undefined, finding: "other" }, reason)
   // Under another lock, a pause or a freeze, the rollout stays halted and status names the next command.
-  resume(draft, rollout.number, reason)
+  continueRollout(draft, rollout, reason)
 }
 
 /** Withdraws accepted paths of a release. Earlier measurements are judged again without them. */

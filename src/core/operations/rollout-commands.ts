@@ -1,17 +1,20 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
+import type { EarnedAction } from "../model/policy.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
 import { rollbackBarrier } from "../releases/migrations.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { pendingRollback } from "../releases/rollback-target.ts"
 import { adoptConfiguration, select, withCurrentConfiguration } from "../releases/selection.ts"
-import { advanceStep } from "../rollout/advance.ts"
+import { advanceStep, startProvisioning } from "../rollout/advance.ts"
 import { halt } from "../rollout/hold.ts"
+import { evidenceToOverrule } from "../rollout/overruled.ts"
 import { explainQueueHalt, pendingCheck } from "../rollout/queued-checks.ts"
 import { fallbackPool, mayLeave, rollBack } from "../rollout/rollback.ts"
 import type { Release } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
+import { proposalOf, proposedStop } from "../state/proposal.ts"
 import { queueHaltOf, type Rollout, terminal } from "../state/rollout.ts"
 import { blockedTwins } from "../state/soundness.ts"
 import { queue } from "./promotion.ts"
@@ -28,7 +31,7 @@ export function withRollout(
 export function approve(
   draft: Draft,
   rollout: Rollout,
-  { reason, bound, proof }: Extract<Command, { readonly type: "approve" }>,
+  { reason, bound, proof, proposal: seen }: Extract<Command, { readonly type: "approve" }>,
   by: string,
 ): Refusal | undefined {
   const { phase } = rollout
@@ -38,11 +41,13 @@ export function approve(
       "stale",
       "the artifact has changed since you reviewed it; review the rollout and approve again",
     )
+  const changed = refusalOfChangedProposal(rollout, seen)
+  if (changed) return changed
   if (phase.name === "holding") {
     const { evidence, decision } = rollout.lastEvaluation ?? {}
     const { proposal } = phase.hold
     // Evaluations reconfirm a rollback every few seconds, so only a different decision voids the approval.
-    const isConfirmed = (proposal === "halt" || proposal === "rollback") && decision?.action === proposal
+    const isConfirmed = proposedStop(rollout) !== undefined && (seen ?? decision?.action) === proposal
     if (bound.evidence && bound.evidence !== evidence && !isConfirmed)
       return refuse(
         "stale",
@@ -84,6 +89,17 @@ export function approve(
   }
   draft.add({ type: "gate-approved", rollout: rollout.number, reason, ...proven }, reason)
   return undefined
+}
+
+/** An answer to one proposal must not apply or decline another. */
+function refusalOfChangedProposal(rollout: Rollout, seen: EarnedAction | undefined): Refusal | undefined {
+  const action = proposalOf(rollout)?.action
+  if (seen === undefined || seen === action) return undefined
+  const present = action ? `its proposal is now: ${action}` : "it has no proposal now"
+  return refuse(
+    "stale",
+    `you answered a proposed ${seen} of rollout ${rollout.number}, but ${present}; review the rollout again`,
+  )
 }
 
 /** Only an acceptance that names the findings ends a halt in the queue, because they may concern users' data. */
@@ -143,7 +159,7 @@ export function reject(draft: Draft, rollout: Rollout, reason: string): Refusal 
     return undefined
   }
   if (rollout.phase.name === "holding" && rollout.phase.hold.proposal !== undefined) {
-    return rollback(draft, rollout, reason)
+    return rollback(draft, rollout, reason, true)
   }
   return refuse(
     "wrong-phase",
@@ -166,7 +182,12 @@ export function haltRollout(draft: Draft, rollout: Rollout, reason: string, by: 
   return undefined
 }
 
-export function rollback(draft: Draft, rollout: Rollout, reason: string): Refusal | undefined {
+export function rollback(
+  draft: Draft,
+  rollout: Rollout,
+  reason: string,
+  rejected?: true,
+): Refusal | undefined {
   const { phase } = rollout
   if (phase.name === "queued") return haltRollout(draft, rollout, reason, "a person")
   if (phase.name === "aborting" || phase.name === "rolling-back") return undefined
@@ -192,42 +213,74 @@ export function rollback(draft: Draft, rollout: Rollout, reason: string): Refusa
     because: reason,
     automatic: false,
     judged: rollout.hadTraffic,
+    rejected,
     evidence: rollout.lastEvaluation?.evidence,
   })
   return undefined
 }
 
-export function resume(draft: Draft, number: number | undefined, reason: string): Refusal | undefined {
+export function resume(
+  draft: Draft,
+  { rollout: number, reason, proposal: seen }: Extract<Command, { readonly type: "resume" }>,
+): Refusal | undefined {
   if (number === undefined) {
     if (!draft.state.paused && !draft.state.ahead) {
       const halted = Object.values(draft.state.rollouts).findLast(queueHaltOf)
       return halted
-        ? resume(draft, halted.number, reason)
+        ? continueRollout(draft, halted, reason)
         : refuse("wrong-phase", `${draft.state.app} is not paused`)
     }
     draft.add({ type: "app-resumed", reason }, reason)
     return undefined
   }
-  return withRollout(draft, number, (rollout) => {
-    const check = pendingCheck(rollout)
-    if (check)
-      return (
-        refusalOfQueueHalt(draft, rollout, "resuming it") ??
-        refuse(
-          "wrong-phase",
-          `rollout ${number} is not halted; it continues automatically if its ${check.title} passes`,
-        )
+  return withRollout(
+    draft,
+    number,
+    (rollout) =>
+      refusalOfChangedProposal(rollout, seen) ??
+      continueRollout(draft, rollout, reason, proposedStop(rollout)?.action),
+  )
+}
+
+/** Ends a hold and dismisses a suspicion. `declined`: the proposed action that this overrules. */
+export function continueRollout(
+  draft: Draft,
+  rollout: Rollout,
+  reason: string,
+  declined?: EarnedAction,
+): Refusal | undefined {
+  const { number, phase } = rollout
+  const check = pendingCheck(rollout)
+  if (check)
+    return (
+      refusalOfQueueHalt(draft, rollout, "resuming it") ??
+      refuse(
+        "wrong-phase",
+        `rollout ${number} is not halted; it continues automatically if its ${check.title} passes`,
       )
-    if (rollout.phase.name !== "holding" && !rollout.suspicion)
-      return refuse("wrong-phase", `rollout ${number} is not held or halted; it is ${rollout.phase.name}`)
-    const blocked = rollout.phase.name === "holding" && blockerOf(draft, "advance", rollout)
-    if (blocked) return refuse(blocked.why, `${blocked.because}. Resolve that first`)
-    if (rollout.suspicion) draft.add({ type: "suspicion-ended", rollout: number, dismissed: true }, reason)
-    if (rollout.phase.name !== "holding") return undefined
-    const afresh = rollout.phase.hold.weight === "zero" ? ({ afresh: true } as const) : {}
-    draft.add({ type: "hold-ended", rollout: number, because: reason, ...afresh }, reason)
-    return undefined
-  })
+    )
+  if (phase.name !== "holding" && !rollout.suspicion)
+    return refuse("wrong-phase", `rollout ${number} is not held or halted; it is ${phase.name}`)
+  // Declining gives the release no more traffic, so it is possible during a freeze or under a lock.
+  const mayGainTraffic = phase.name === "holding" && (!declined || phase.hold.weight === "zero")
+  const blocked = mayGainTraffic && blockerOf(draft, "advance", rollout)
+  if (blocked) return refuse(blocked.why, `${blocked.because}. Resolve that first`)
+  if (rollout.suspicion) draft.add({ type: "suspicion-ended", rollout: number, dismissed: true }, reason)
+  if (phase.name !== "holding") return undefined
+  // Measurements from before the answer would dilute any graver harm after it.
+  const isAfresh = phase.hold.weight === "zero" || declined !== undefined
+  draft.add(
+    {
+      type: "hold-ended",
+      rollout: number,
+      because: reason,
+      ...(isAfresh && { afresh: true }),
+      ...(declined && { declined: { action: declined, overruled: evidenceToOverrule(rollout) } }),
+    },
+    reason,
+  )
+  if (declined && phase.during.name === "provisioning") startProvisioning(draft, rollout, phase.during.step)
+  return undefined
 }
 
 export function retry(draft: Draft, rollout: Rollout, reason: string): Refusal | undefined {

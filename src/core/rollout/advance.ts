@@ -198,7 +198,9 @@ function startVerifying(draft: Draft, rollout: Rollout, step: number): void {
 }
 
 function verify(draft: Draft, rollout: Rollout, phase: Extract<Underway, { name: "verifying" }>): void {
-  const failed = phase.tests.find((test) => test.passed === false)
+  const failed = phase.tests.find(
+    (test) => test.passed === false && !rollout.overruled?.tests.includes(test.name),
+  )
   if (failed) {
     const because = failed.because ?? `test ${failed.name} failed`
     return rollBack(draft, rollout, { because, automatic: true, judged: rollout.hadTraffic })

@@ -57,18 +57,19 @@ export function holdRollout(draft: Draft, rollout: Rollout, hold: Hold): void {
   draft.conclude({ type: "held", rollout: rollout.number, hold }, hold.because)
 }
 
-/** Holds the rollout at its current weight until an operator approves the action. */
+/** Holds the rollout at its current weight until an operator applies or declines the action. */
 export function propose(
   draft: Draft,
   rollout: Rollout,
-  decision: Pick<Decision, "action" | "because">,
+  decision: Pick<Decision, "action" | "because"> & Partial<Pick<Decision, "rule">>,
 ): void {
   holdRollout(draft, rollout, {
     why: "proposal",
     because: decision.because,
     until: undefined,
-    then: `an operator must approve the action: ${decision.action}`,
+    then: `an operator must apply or decline the proposed ${decision.action}`,
     proposal: decision.action,
+    ...(decision.action !== "advance" && decision.rule !== undefined && { rule: decision.rule }),
     weight: "frozen",
   })
 }

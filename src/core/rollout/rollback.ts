@@ -21,6 +21,9 @@ export type Retreat = {
   /** Whether it counts as a rollback, with a lock, even before any user met the release. */
   readonly judged: boolean
   readonly evidence?: string | undefined
+  readonly rejected?: true | undefined
+  /** The rule of the decision behind it. */
+  readonly rule?: string | undefined
 }
 
 /**
@@ -50,7 +53,7 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
   // A hold cannot move the traffic of other regions, so only a rollback protects their users.
   const canWait = others.every((other) => other.to === undefined)
   if (why.automatic && rollout.hadTraffic && spent && canWait)
-    return awaitBudget(draft, rollout, `${why.because}; ${spent}`)
+    return awaitBudget(draft, rollout, `${why.because}; ${spent}`, why.rule)
   draft.add(
     {
       type: "abort-started",
@@ -59,6 +62,7 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
       to,
       then: met ? "rolled-back" : "failed",
       automatic: why.automatic && met,
+      ...(why.rejected && { rejected: true }),
     },
     why.because,
   )
@@ -154,14 +158,16 @@ function restorePrevious(
 }
 
 /** An exhausted rollback budget delays the lock and the quarantine, but traffic returns to the old pool at once. */
-function awaitBudget(draft: Draft, rollout: Rollout, because: string): void {
-  const then = "it is rolled back when the rollback budget allows, unless an operator does so first"
+function awaitBudget(draft: Draft, rollout: Rollout, because: string, rule: string | undefined): void {
+  const then =
+    "it is rolled back when the rollback budget allows, unless an operator applies or declines that first"
   holdRollout(draft, rollout, {
     why: "proposal",
     because,
     until: undefined,
     then,
     proposal: "rollback",
+    ...(rule !== undefined && { rule }),
     weight: "zero",
   })
 }

@@ -9,6 +9,8 @@ export type Alert = {
   readonly state: string
   readonly topic: Topic
   readonly since: Instant
+  /** When an unanswered proposal was last announced again. */
+  readonly repeatedAt?: Instant | undefined
 }
 
 export type AlertEvent =
@@ -27,5 +29,8 @@ export function alertsAfter(open: readonly Alert[], { type, alert }: AlertEvent)
 
 /** False for a change that has been stored already, as after a lost response of the store. */
 export const changesAlerts = (open: readonly Alert[], { type, alert }: AlertEvent): boolean =>
-  open.some(({ subject, state }) => subject === alert.subject && state === alert.state) ===
+  open.some(
+    ({ subject, state, repeatedAt }) =>
+      subject === alert.subject && state === alert.state && repeatedAt === alert.repeatedAt,
+  ) ===
   (type === "alert-ended")

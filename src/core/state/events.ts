@@ -30,6 +30,7 @@ import type {
 import type { AlertEvent } from "./alerts.ts"
 import type { ExternalEvent } from "./external.ts"
 import type { MigrationStepEvent, SnapshotRestoreEvent } from "./migration-trial.ts"
+import type { Overruled } from "./overruled.ts"
 import type { QueuedCheckEvent } from "./queued-checks.ts"
 import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "./rollout.ts"
 import type { ScheduleFailure, ScheduleState } from "./schedules.ts"
@@ -348,6 +349,8 @@ export type Event =
       readonly because: string
       /** Its traffic returned to the old pool, so the comparison starts again. */
       readonly afresh?: true
+      /** An operator declined the proposed halt or rollback. */
+      readonly declined?: { readonly action: EarnedAction; readonly overruled: Overruled }
     }
   | { readonly type: "bake-started"; readonly rollout: RolloutNumber }
   /** `stopgap`: not a real success; serves only until a newer release can. */
@@ -362,6 +365,8 @@ export type Event =
       readonly automatic: boolean
       /** The release was only interrupted, so it is queued again. */
       readonly repeatable?: true
+      /** An operator answered a proposal with `reject`, which does not say whether the proposal was right. */
+      readonly rejected?: true
     }
   /** The router acknowledged weight 0 for the new pool. */
   | { readonly type: "weight-returned"; readonly rollout: RolloutNumber }
@@ -394,12 +399,13 @@ export type Event =
       readonly was: "good" | "bad" | "skipped"
     }
   | { readonly type: "bisection-ended"; readonly rollout: RolloutNumber; readonly fault?: CommitId }
-  /** An operator reported an incident caused by a release. */
+  /** An operator said whether a release was bad. Without `finding`, it caused an incident. */
   | {
       readonly type: "incident-reported"
       readonly rollout: RolloutNumber
       readonly at: Instant
       readonly reason: string
+      readonly finding?: LockOutcome
     }
   /** Automation of a manual action was granted or withdrawn. */
   | {

@@ -80,6 +80,8 @@ export type Command =
       readonly reason: string
       readonly bound: Bound
       readonly proof?: Proof | undefined
+      /** The proposed action that the operator saw. */
+      readonly proposal?: EarnedAction | undefined
     }
   | { readonly type: "reject"; readonly rollout: RolloutNumber; readonly reason: string }
   | { readonly type: "halt"; readonly rollout: RolloutNumber; readonly reason: string }
@@ -124,7 +126,13 @@ export type Command =
       readonly reason: string
     }
   /** Resumes a held rollout or dismisses a suspicion of its release; or resumes the paused application. */
-  | { readonly type: "resume"; readonly rollout: RolloutNumber | undefined; readonly reason: string }
+  /** Also declines a proposed halt or rollback. `proposal`: the one that the operator saw. */
+  | {
+      readonly type: "resume"
+      readonly rollout: RolloutNumber | undefined
+      readonly reason: string
+      readonly proposal?: EarnedAction | undefined
+    }
   | { readonly type: "pause"; readonly reason: string }
   /** Whether `other` may forward paths of its addresses to the application. */
   | { readonly type: "share"; readonly other: AppName; readonly isShared: boolean; readonly reason: string }
@@ -158,6 +166,7 @@ export type Command =
       readonly rollout: RolloutNumber
       readonly at?: Instant | undefined
       readonly reason: string
+      readonly finding?: LockOutcome | undefined
     }
   /** Grants or withdraws automation of a manual action. */
   | {

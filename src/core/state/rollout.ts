@@ -6,6 +6,7 @@ import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
 import type { Pause } from "./migration-trial.ts"
+import type { Overruled } from "./overruled.ts"
 import type { QueuedCheckResults, QueueHalt } from "./queued-checks.ts"
 import type { Watched } from "./suspicion.ts"
 
@@ -92,6 +93,8 @@ type Progress = {
   readonly requests?: Readonly<Partial<Record<Stage, number>>> | undefined
   /** When its traffic returned after an interruption; earlier measurements are not judged any more. */
   readonly comparedSince?: Instant | undefined
+  /** Set once an operator has declined to halt it or to roll it back. */
+  readonly overruled?: Overruled | undefined
   /** The probability of a false alarm, where the server's budget allows less than usual. */
   readonly alpha?: number | undefined
   /** An operator selected its release after it was over, so it does not prevent another attempt. */
@@ -281,6 +284,8 @@ export type Hold = {
   readonly then: string
   /** The action that is waiting for approval. */
   readonly proposal: Action | undefined
+  /** The rule behind a proposed halt or rollback, if an analysis proposed it. */
+  readonly rule?: string | undefined
   /** Whether the new pool's weight goes to 0 during the hold, or stays as it is. */
   readonly weight: "frozen" | "zero"
 }

@@ -16,6 +16,9 @@ const delays = {
   takeOver: 3 * 60_000,
   /** A total outage that begins later than this after a partial one is news. */
   escalate: 15 * 60_000,
+  /** The interval between the repetitions of a proposal doubles from the first of these to the second. */
+  firstRepeat: 5 * 60_000,
+  longestRepeat: 60 * 60_000,
 } satisfies Record<string, Duration>
 
 const outage = "outage"
@@ -26,9 +29,14 @@ type Presence = { readonly since: Instant; readonly goneAt?: Instant }
 /** By subject. It is kept in memory between reviews. */
 export type Presences = ReadonlyMap<string, Presence>
 
-export type Review = { readonly presences: Presences; readonly changes: readonly AlertChange[] }
+export type Review = {
+  readonly presences: Presences
+  readonly changes: readonly AlertChange[]
+  /** When the next repetition of a proposal is due. */
+  readonly repeatAt?: Instant | undefined
+}
 
-/** Derives alerts from the status table: a lasting state that needs an operator is announced once, with its end. */
+/** Derives alerts from the status table: a lasting state that needs an operator is announced once, with its end. Only a proposal is repeated. */
 export function reviewAlerts(situation: Situation, before: Presences): Review {
   const { app, at } = situation
   const states = statesOf(situation)?.filter(needsOperator)
@@ -39,6 +47,7 @@ export function reviewAlerts(situation: Situation, before: Presences): Review {
   const isOutageUnsettled = open.has(outage) && states.some((one) => one.announcement === "prolongs-outage")
   const presences = new Map<string, Presence>()
   const changes: AlertChange[] = []
+  const repeats: Instant[] = []
   for (const subject of new Set([...current.keys(), ...open.keys(), ...before.keys()])) {
     const [state] = current.get(subject) ?? []
     const [alert, known] = [open.get(subject), before.get(subject)]
@@ -49,7 +58,10 @@ export function reviewAlerts(situation: Situation, before: Presences): Review {
     const since = alert?.since ?? known?.since ?? at
     if (state || (subject === outage && isOutageUnsettled)) {
       presences.set(subject, { since })
-      if (state && isDue(state, alert, at - since)) changes.push(raise(situation, state, since))
+      const repeat = alert && repeatOf(current.get(subject) ?? [], alert)
+      if (repeat) repeats.push(repeat.at)
+      if (repeat && at >= repeat.at) changes.push(repeated(repeat, alert, at))
+      else if (state && isDue(state, alert, at - since)) changes.push(raise(situation, state, since))
       continue
     }
     const goneAt = known ? (known.goneAt ?? at) : at + delays.takeOver
@@ -57,8 +69,30 @@ export function reviewAlerts(situation: Situation, before: Presences): Review {
     if (alert || !hasEnded) presences.set(subject, { since, goneAt })
     if (alert && hasEnded) changes.push(end(situation, alert, goneAt))
   }
-  return { presences, changes }
+  return { presences, changes, ...(repeats.length > 0 && { repeatAt: Math.min(...repeats) }) }
 }
+
+type Repeat = { readonly state: State; readonly proposedAt: Instant; readonly at: Instant }
+
+function repeatOf(states: readonly State[], { repeatedAt = 0 }: Alert): Repeat | undefined {
+  for (const state of states) {
+    const proposedAt = typeof state.announcement === "object" ? state.announcement.repeatsSince : undefined
+    if (proposedAt === undefined) continue
+    const last = Math.max(proposedAt, repeatedAt)
+    const interval = Math.min(delays.longestRepeat, last - proposedAt + delays.firstRepeat)
+    return { state, proposedAt, at: last + interval }
+  }
+  return undefined
+}
+
+const repeated = ({ state, proposedAt }: Repeat, alert: Alert, at: Instant): AlertChange => ({
+  event: { type: "alert-raised", alert: { ...alert, state: state.name, repeatedAt: at } },
+  because: joinSentences([
+    `A proposal has had no answer for ${formatDuration(at - proposedAt)}, and users may still be harmed`,
+    state.sentence,
+    state.action,
+  ]),
+})
 
 const needsOperator = ({ tone, announcement }: State): boolean =>
   needsAttention(tone) && announcement !== "none"

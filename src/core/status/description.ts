@@ -47,10 +47,17 @@ export type Announcement =
   | "symptom"
   /** A symptom that leaves it open whether the outage is over. */
   | "prolongs-outage"
-  /** An event with this topic announces it, so only its end is sent. */
-  | { readonly topic: Topic; readonly subject?: string }
+  | AnnouncedByEvent
   /** Immunity is handling it, or events announce both its beginning and its end. */
   | "none"
+
+/** An event with this topic announces the state, so only its end is sent. */
+type AnnouncedByEvent = {
+  readonly topic: Topic
+  readonly subject?: string
+  /** Set while users are harmed and a proposal has waited since then, so that the alert is repeated. */
+  readonly repeatsSince?: Instant | undefined
+}
 
 export const fixAdvice = ({ app, explained }: Situation, rollout: RolloutNumber): string =>
   rollout === explained
@@ -58,7 +65,7 @@ export const fixAdvice = ({ app, explained }: Situation, rollout: RolloutNumber)
     : `Find the cause with \`immunity why ${app.app}#${rollout}\`, then push a fix.`
 
 /** One stopped release passes through several states, which end together. */
-export const stoppedRelease: Announcement = { topic: "hold", subject: "release" }
+export const stoppedRelease: AnnouncedByEvent = { topic: "hold", subject: "release" }
 
 /** For a description whose sentence and action matter whatever else happens. */
 export const withReminder = (description: Description): Description => ({

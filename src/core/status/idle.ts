@@ -18,6 +18,7 @@ import {
   withReminder,
 } from "./description.ts"
 import { acceptable } from "./operator-actions.ts"
+import { externalProposal } from "./proposals.ts"
 import { commandLine, inProduction } from "./text.ts"
 
 export function failedDrill({ app }: Situation): Description | undefined {
@@ -82,9 +83,8 @@ export const describeAnalysis = ({ decision, intervals, spec }: ExternalAnalysis
   decision?.because ?? `${intervals} of ${intervalCount(spec)} intervals`
 
 /** The newest analysis of an application that another system deploys. */
-export function externalAnalysis({
-  app: { app, external },
-}: Situation): readonly (StateName & Description)[] {
+export function externalAnalysis(situation: Situation): readonly (StateName & Description)[] {
+  const { app, external } = situation.app
   if (!external) return []
   const [newest] = external.analyses
   if (!newest)
@@ -104,6 +104,7 @@ export function externalAnalysis({
       announcement: stoppedRelease,
       sentence: `${state.name}${external.mode === "dry-run" ? " (dry run)" : ""}: ${newest.release}: ${describeAnalysis(newest)}.`,
       action: isSettled ? undefined : "Immunity did not roll it back. Check the release in your pipeline.",
+      ...externalProposal(situation.app),
     },
   ]
 }

@@ -4,6 +4,7 @@ import { awaitsApproval, pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
 import type { Limits } from "../state/limits.ts"
+import { proposedStop } from "../state/proposal.ts"
 import { type Hold, queueHaltOf, type Rollout } from "../state/rollout.ts"
 
 /** Whether a rollout is waiting for an operator's decision. */
@@ -74,6 +75,13 @@ export function decisionsAbout(rollout: Rollout): readonly Command[] {
   const { number, phase } = rollout
   const about = { rollout: number, reason: "reviewed" }
   if (pendingCheck(rollout)) return [{ type: "halt", ...about }]
+  const proposed = phase.name === "holding" ? proposedStop(rollout)?.action : undefined
+  if (proposed)
+    return [
+      { type: "approve", ...about, bound: {} },
+      { type: "resume", ...about },
+      ...(proposed === "halt" ? [{ type: "rollback", ...about } as const] : []),
+    ]
   const goesOn: Command =
     phase.name === "holding" && phase.hold.proposal === undefined
       ? { type: "resume", ...about }

@@ -11,6 +11,7 @@ import { pendingCheck } from "../rollout/queued-checks.ts"
 import { isRehearsing } from "../rollout/rehearsal.ts"
 import type { Application } from "../state/application.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
+import { proposalOf } from "../state/proposal.ts"
 import { type Hold, queueHaltOf, type Rollout, requiredTime, type Window } from "../state/rollout.ts"
 import { isExperimenting } from "../state/suspicion.ts"
 import type { StateName } from "./description.ts"
@@ -67,11 +68,17 @@ const progressName = ({ purpose }: Rollout, usual: string): string =>
   purpose === "restore" ? "Rolling back" : purpose === "bisect" ? "Bisecting" : usual
 
 /** The name of a hold by itself; "Paused" means only that an operator paused the application. */
-export function holdName({ why, proposal }: Hold): string {
+function holdName({ why, proposal }: Hold): string {
   if (why === "halted") return "Halted"
   if (proposal !== undefined) return "Needs a decision"
   return why === "paused" ? "Paused" : "Held"
 }
+
+/** The heading of a hold in the timeline and in notifications. */
+export const holdTitle = (hold: Hold): string =>
+  hold.proposal === undefined || hold.why === "halted"
+    ? holdName(hold)
+    : `${holdName(hold)} on a proposed ${hold.proposal}`
 
 /** A rollout's progress in one sentence. */
 export function describeRollout(
@@ -154,6 +161,8 @@ function phaseSentence(rollout: Rollout, slowedBecause: string | undefined): str
       return `${release} is receiving ${bakeTraffic(rollout)} and is still monitored (bake ${progress(phase.window)}).`
     case "holding": {
       const { why, because } = phase.hold
+      const proposal = proposalOf(rollout)
+      if (proposal) return `${release} is held in ${region} with a proposed ${proposal.action}: ${because}.`
       return `${release} is ${why === "halted" || why === "paused" ? why : "held"} in ${region}: ${because}.`
     }
     case "aborting":

@@ -10,6 +10,7 @@ import type { Application } from "../state/application.ts"
 import { copyJobOf } from "../state/data-jobs.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
+import { proposalOf } from "../state/proposal.ts"
 import { awaitsRecovery, type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
 import { isSound } from "../state/soundness.ts"
 import { accountOf } from "./account.ts"
@@ -24,6 +25,7 @@ import {
   stoppedRelease,
 } from "./description.ts"
 import { acceptable, activeRollouts, decisionsAbout, hasTimedOut, needsOperator } from "./operator-actions.ts"
+import { answersTo } from "./proposals.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
 import { describeRollout, rolloutState, runsReleaseCommand } from "./rollout-state.ts"
 import { commandLine, formatMinute } from "./text.ts"
@@ -63,6 +65,8 @@ export function awaitingDecision(situation: Situation): readonly RolloutDescript
           hint: replacementOf(app, rollout),
           announcement: stoppedRelease,
         }
+      const proposed = proposalState(situation, rollout)
+      if (proposed) return proposed
       const commands = acceptable(app, decisionsAbout(rollout), at).map((one) => commandLine(app.app, one))
       const task =
         rollout.phase.name === "holding" && hasTimedOut(rollout.phase.hold)
@@ -76,6 +80,23 @@ export function awaitingDecision(situation: Situation): readonly RolloutDescript
         announcement: rollout.phase.name === "queued" ? { topic: "gate" } : stoppedRelease,
       }
     })
+}
+
+/** A proposed halt or rollback is not hidden by a more urgent state, which is often the harm that it would end. */
+export function proposalState(situation: Situation, rollout: Rollout): RolloutDescription | undefined {
+  const { app, at } = situation
+  const proposal = proposalOf(rollout)
+  if (!proposal) return undefined
+  const state = describe(situation, rollout)
+  const action = joinSentences([acceptAdvice(app, rollout), answersTo(app, rollout, proposal, at)])
+  if (proposal.action === "advance") return { ...state, action, announcement: stoppedRelease }
+  const hasUsers = app.regions.some(({ weights }) => (weights[rollout.number] ?? 0) > 0)
+  return {
+    ...state,
+    action,
+    reminder: joinSentences([state.sentence, action]),
+    announcement: { ...stoppedRelease, repeatsSince: hasUsers ? proposal.since : undefined },
+  }
 }
 
 export const routingFailed = (situation: Situation): readonly Description[] =>

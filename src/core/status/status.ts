@@ -125,6 +125,7 @@ export function statusOf(given: Situation, focus?: RolloutNumber): Status {
     (state) =>
       state !== headline &&
       state.reminder !== undefined &&
+      state.reminder !== headline.reminder &&
       (!state.explains || state.explains !== headline.explains),
   )
   return compose(headline, outranked, notesOn(situation, headline))

@@ -24,6 +24,7 @@ import {
   type StateName,
   withReminder,
 } from "./description.ts"
+import { openProposal } from "./proposals.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
 
 export const experimentLabels: Readonly<Record<Experiment, string>> = {
@@ -51,13 +52,17 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
   const suspicion = rollout?.suspicion
   if (!rollout || !suspicion) return undefined
   const [release, target] = [shortCommit(rollout.release), `${app.app}#${rollout.number}`]
+  const proposal = rollout.phase.name === "succeeded" ? openProposal(app, rollout) : undefined
+  const resume = `immunity resume ${target} --reason WHY`
+  const decline = proposal && `To decline it and keep the release, run: ${resume}`
   const about = {
     rollout: rollout.number,
     explains: suspicion,
-    announcement: announcementOf(rollout, suspicion),
+    announcement: announcementOf(rollout, suspicion, proposal?.since),
   }
+  const lead = proposal ? "To apply the proposed rollback" : "To roll it back now"
   const rollback =
-    rollbackAdvice(app, rollout, at, "To roll it back now", suspicion.step === "reported") ??
+    rollbackAdvice(app, rollout, at, lead, suspicion.step === "reported") ??
     "It cannot be rolled back, so push a fix"
   const ofUsage = usageSuspicionOf(rollout)
   if (suspicion.step !== "reported") {
@@ -85,6 +90,7 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
     const choices = [
       adviceToAccept(app, rollout, symptom.changes),
       rollback,
+      decline,
       olderTarget(app, rollout, symptom, at),
     ]
     return {
@@ -108,8 +114,9 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
       sentence: `${isHeld ? `${release} is held in ${region.name}` : `Region ${region.name} is worse than before ${release}`}: ${suspicion.because}.`,
       action: joinSentences([
         adviceOn(suspicion.cause, rollback),
+        decline,
         isHeld ? "The rollout continues when the region recovers" : waiting,
-        `If this is expected, run: immunity resume ${target} --reason WHY`,
+        decline ? undefined : `If this is expected, run: ${resume}`,
       ]),
     }),
   }
@@ -132,7 +139,12 @@ function olderTarget(
 }
 
 /** A report that concerns the release is announced at once, by its event. */
-function announcementOf({ announcedErrors = [] }: Rollout, suspicion: Suspicion): Announcement {
+function announcementOf(
+  { announcedErrors = [] }: Rollout,
+  suspicion: Suspicion,
+  proposedAt: Instant | undefined,
+): Announcement {
+  if (proposedAt !== undefined) return { topic: "halt", repeatsSince: proposedAt }
   const { symptom } = suspicion
   if (
     symptom.kind === "worker-errors" &&

@@ -6,12 +6,14 @@ import { awaitsRollbackBudget } from "../rollout/hold.ts"
 import { explainQueueHalt, pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application, Region } from "../state/application.ts"
 import { activeIn, productionRegions, stableIn } from "../state/places.ts"
+import { proposedStop } from "../state/proposal.ts"
 import { isOpen, terminal, underway } from "../state/rollout.ts"
 import { crashLoopOf } from "./crash-loops.ts"
 import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
 import { acceptable } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
+import { proposalState } from "./rollouts.ts"
 import { suspicionIn } from "./suspicions.ts"
 import { commandLine } from "./text.ts"
 
@@ -62,7 +64,7 @@ function errorsIn(situation: Situation, isProduction: boolean): readonly Descrip
     const cause =
       suspicionIn(situation, region) ??
       suspectedReleaseCommand(situation, region) ??
-      failingSide(app, region) ??
+      failingSide(situation, region) ??
       recentRollback(situation, region)
     return cause
       ? [
@@ -136,7 +138,8 @@ function suspectedReleaseCommand(situation: Situation, { name }: Region): Descri
 }
 
 /** During a rollout, says so if the errors do not come from the new release, which may well be the fix. */
-function failingSide(app: Application, region: Region): Description | undefined {
+function failingSide(situation: Situation, region: Region): Description | undefined {
+  const { app } = situation
   const [active, stable] = [activeIn(app, region), stableIn(app, region)]
   if (!active || !stable) return undefined
   const [next, previous] = [shortCommit(active.release), shortCommit(stable.release)]
@@ -148,12 +151,13 @@ function failingSide(app: Application, region: Region): Description | undefined 
       rollout: active.number,
     }
   if (!underway(active.phase)) return undefined
-  if (awaitsRollbackBudget(active))
+  const proposed = proposedStop(active) && proposalState(situation, active)
+  if (proposed && awaitsRollbackBudget(active))
     return {
+      ...proposed,
       sentence: `This includes the time before ${next} failed its analysis and lost its traffic.`,
-      action: `To complete its rollback now, run: immunity rollback ${target} --reason WHY`,
-      rollout: active.number,
     }
+  if (proposed && region.weights[active.number]) return proposed
   const { canary, control: baseline } = errorVerdict(active, active.lastEvaluation?.verdicts ?? []) ?? {}
   const isBaselineFailing =
     active.expedited ||

@@ -1,4 +1,5 @@
-import type { History } from "../../core/learning/history.ts"
+import { isAgainst } from "../../core/learning/decisions.ts"
+import type { History, PastRollout } from "../../core/learning/history.ts"
 import type { Episode, Pair } from "../../core/learning/mining.ts"
 import type { InstanceId, RegionName, RolloutNumber } from "../../core/model/ids.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
@@ -53,6 +54,10 @@ export function pastComparisons(events: readonly Recorded[]): readonly Past[] {
   return past
 }
 
+/** A release that passed a dry run is unconfirmed, but serves as a reference: few good ones are ever reviewed. */
+const isBad = (past: PastRollout): boolean | undefined =>
+  !past.truth && past.outcome === "succeeded" && !isAgainst(past) ? false : past.truth?.bad
+
 /** Past rollouts with a known truth, with all series that the source has of them. */
 export async function episodesOf(
   { rollouts }: History,
@@ -61,7 +66,7 @@ export async function episodesOf(
   source: MetricsSource,
   signal: AbortSignal,
 ): Promise<readonly Episode[]> {
-  const truths = new Map(rollouts.map(({ rollout, truth }) => [rollout, truth?.bad]))
+  const truths = new Map(rollouts.map((past) => [past.rollout, isBad(past)]))
   const newest = pastComparisons(events).toReversed()
   const withTruth = (bad: boolean) => newest.filter(({ rollout }) => truths.get(rollout) === bad)
   const selected = [...withTruth(true).slice(0, maxBad), ...withTruth(false).slice(0, maxGood)]

@@ -1,4 +1,5 @@
 import { Type } from "typebox"
+import type { LockOutcome } from "../../../core/model/lock-outcome.ts"
 import { define } from "../definition.ts"
 import { Done, reason, strict } from "../fields.ts"
 
@@ -13,7 +14,7 @@ export const learningCommands = {
     method: "post",
     role: "release",
     path: "/v1/apps/{app}/rollouts/{n}/incident",
-    summary: "Report an incident caused by a release, to track the accuracy of its metrics",
+    summary: "Report an incident caused by a release, or confirm that it was good, for the track record",
     body: Type.Object(
       {
         reason,
@@ -24,23 +25,35 @@ export const learningCommands = {
             description: "when it began, such as 2026-12-01T14:30Z; now by default",
           }),
         ),
+        finding: Type.Optional(
+          Type.Unsafe<LockOutcome | "good">(
+            Type.Union(
+              ["bad", "good", "false-alarm", "other"].map((one) => Type.Literal(one)),
+              { description: "bad (the default); good or false-alarm; or other, if it was not the cause" },
+            ),
+          ),
+        ),
       },
       strict,
     ),
     response: Done,
-    toCommand: ({ n }, { reason, at }) => ({
+    toCommand: ({ n }, { reason, at, finding }) => ({
       type: "report-incident",
       rollout: Number(n),
       reason,
       ...(at === undefined ? {} : { at: Date.parse(at) }),
+      ...(finding && { finding: finding === "good" ? "false-alarm" : finding }),
     }),
     cli: {
       usage: "incident add [rollout]",
       options: { release: ["--release <rollout>", "the rollout, if it is not given as an argument"] },
     },
     label: "Report incident",
-    consequences: () => [
-      "the release is recorded as bad in each metric's track record; it is not rolled back",
+    consequences: ({ finding = "bad" }) => [
+      finding === "other"
+        ? "the rollout counts neither for nor against its metrics and decisions in the track record"
+        : `the release is recorded as ${finding === "bad" ? "bad" : "good"} in the track record of its metrics and decisions`,
+      "traffic and locks do not change",
     ],
   }),
   "grant-automation": define({

@@ -1,6 +1,7 @@
 import { type Static, Type } from "typebox"
 import type { Digest } from "../../../core/model/ids.ts"
 import { maxima } from "../../../core/model/maxima.ts"
+import type { EarnedAction } from "../../../core/model/policy.ts"
 import type { Command } from "../../../core/state/input.ts"
 import { define, type PathParameters } from "../definition.ts"
 import { Done, Reason, reason, strict } from "../fields.ts"
@@ -15,6 +16,18 @@ const ResponsePaths = Type.Object(
     }),
   },
   strict,
+)
+
+const proposal = Type.Optional(
+  Type.Unsafe<EarnedAction>(
+    Type.Union(
+      ["advance", "halt", "rollback"].map((name) => Type.Literal(name)),
+      {
+        title: "action",
+        description: "answer only if this action is still proposed; by default, the one shown",
+      },
+    ),
+  ),
 )
 
 /** A command for one rollout that needs nothing but a reason. */
@@ -40,7 +53,7 @@ export const rolloutCommands = {
     method: "post",
     role: "approve",
     path: "/v1/apps/{app}/rollouts/{n}/approve",
-    summary: "Approve a waiting rollout, unless it has changed since you reviewed it",
+    summary: "Approve a waiting rollout or apply its proposal, unless it has changed since you reviewed it",
     body: Type.Object(
       {
         reason,
@@ -52,21 +65,26 @@ export const rolloutCommands = {
             description: "approve only if this is the newest evidence; by default, the one shown",
           }),
         ),
+        proposal,
       },
       strict,
     ),
     response: Done,
-    toCommand: ({ n }, { reason, digest, evidence }) => ({
+    toCommand: ({ n }, { reason, digest, evidence, proposal }) => ({
       type: "approve",
       rollout: Number(n),
       reason,
       bound: { digest: (digest || undefined) as Digest | undefined, evidence: evidence || undefined },
+      ...(proposal && { proposal }),
     }),
     cli: { usage: "approve <rollout>", waits: true },
     label: "Approve",
   }),
   reject: define({
-    ...onRollout("reject", "Reject a rollout that is waiting for approval"),
+    ...onRollout(
+      "reject",
+      "Reject a release that is waiting for a decision; if its rollout has started, roll it back",
+    ),
     cli: { usage: "reject <rollout>", waits: true },
     label: "Reject",
   }),
@@ -92,7 +110,12 @@ export const rolloutCommands = {
     label: "Find the commit at fault",
   }),
   "resume-rollout": define({
-    ...onRollout("resume", "Resume a held rollout, or dismiss a suspicion of its release"),
+    ...onRollout(
+      "resume",
+      "Resume a held rollout, decline a proposed halt or rollback, or dismiss a suspicion",
+    ),
+    body: Type.Object({ reason, proposal }, strict),
+    toCommand: ({ n }, body) => ({ type: "resume", rollout: Number(n), ...body }),
     label: "Resume",
   }),
   "accept-answers": define({

@@ -52,6 +52,8 @@ export const RolloutSummary = Type.Object({
   migration: maybe(Type.String()),
   /** Whether an operator can or must act. */
   asks: Type.Boolean(),
+  /** The action that waits for an operator to apply or decline it: `advance`, `halt` or `rollback`. */
+  proposal: maybe(Type.String()),
 })
 export type RolloutSummary = Static<typeof RolloutSummary>
 

@@ -53,18 +53,28 @@ export function replay(
 
 /** Rollouts that end otherwise under the new policy, and its metrics that some of them did not measure. */
 export const summaryOf = (all: readonly Replayed[]) => ({
-  changed: all.filter(({ before, then }) => isStopped(before) !== isStopped(then)),
+  changed: all.filter(({ before, then }) => before.action !== then.action),
   unmeasured: new Set(all.flatMap((one) => one.unmeasured)),
 })
 
 const isStopped = ({ action }: Ending): boolean => action === "halt" || action === "rollback"
 
+const endings: Readonly<Record<Ending["action"], string>> = {
+  advance: "advanced",
+  extend: "left undecided",
+  over: "left undecided",
+  hold: "held",
+  halt: "halted",
+  rollback: "rolled back",
+}
+
 /** How a rollout would have ended, and why, with the failed requests gained or lost. */
 export function judgesOtherwise({ case: name, before, then }: Replayed): string {
-  const [stopped, word] = isStopped(then) ? [then, "would be stopped"] : [before, "would continue"]
+  // A release that is no longer stopped is explained by the finding that stopped it.
+  const { because, after } = isStopped(before) && !isStopped(then) ? before : then
   const harm = before.harmed - then.harmed
   const gained = harm === 0 ? "" : `; ${Math.abs(harm)} ${harm > 0 ? "fewer" : "more"} failed requests`
-  return `${name} ${word}: ${stopped.because} (after ${Math.round(stopped.after / 1_000)}s${gained})`
+  return `${name} would be ${endings[then.action]} instead of ${endings[before.action]}: ${because} (after ${Math.round(after / 1_000)}s${gained})`
 }
 
 function endingOf(lines: readonly ComparisonLine[], basis: Basis, decisions: Policy["decisions"]): Ending {
@@ -78,7 +88,7 @@ function endingOf(lines: readonly ComparisonLine[], basis: Basis, decisions: Pol
     last = { action, because, after: interval.to - began, harmed: Math.round(harmed) }
     if (action === "halt" || action === "rollback") return last
   }
-  if (last?.action === "advance") return last
+  if (last?.action === "advance" || last?.action === "hold") return last
   return {
     action: "over",
     because: "no decision before the measurements end",

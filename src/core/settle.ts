@@ -12,7 +12,7 @@ import { bisect } from "./operations/bisect.ts"
 import { endPreview } from "./operations/preview.ts"
 import { chooseCommit, queueRollouts } from "./operations/promotion.ts"
 import { finishRemoval } from "./operations/remove.ts"
-import { beginRestore } from "./operations/restore.ts"
+import { beginRestore, restoreWhileStopped } from "./operations/restore.ts"
 import { followSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { prepareServices, retireUnstartedServices } from "./operations/services.ts"
 import { mayContract, reportContractWait } from "./releases/migrations.ts"
@@ -45,6 +45,7 @@ const onActive =
 
 const regionRules: readonly RegionRule[] = [
   beginRestore,
+  restoreWhileStopped,
   limitSuspicions,
   ...[gates, followMaintenance, followOutage, watchWorkers, cancelBlockedRecreate, progress].map(onActive),
   endCostlyPools,

@@ -143,6 +143,7 @@ function regionView(
       at: region.maintenance.at,
       reason: region.maintenance.reason,
       message: region.maintenance.message,
+      isStopped: region.maintenance.stop,
     },
     gate: region.policy.gate !== undefined,
     mirror: region.policy.mirror?.from,

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto"
 import { readFile } from "node:fs/promises"
-import type { AppView, RouteView } from "../../api/contract/views.ts"
+import type { AppView, InstanceView, RouteView } from "../../api/contract/views.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { bypassKeyHash, maintenanceBypassPath } from "../../lib/maintenance-bypass.ts"
@@ -17,11 +17,14 @@ type Options = ActionOptions & {
   readonly message?: string
   readonly page?: string
   readonly bypass?: boolean
+  readonly stop?: boolean
 }
 
 const confirmWithin = 30_000
+/** Workers may take long to finish their jobs. */
+const instancesWithin = 10 * 60_000
 
-/** Returns only when the routers have applied the change, so that a script can safely continue. */
+/** Returns only when the routers and the instances have followed the change, so that a script can safely continue. */
 export async function setMaintenance(mode: "on" | "off", app: string, options: Options): Promise<void> {
   const name = mode === "on" ? "start-maintenance" : "end-maintenance"
   const page = options.page === undefined ? undefined : await readPage(options.page)
@@ -32,6 +35,7 @@ export async function setMaintenance(mode: "on" | "off", app: string, options: O
     `${mode === "on" ? "start" : "end"} maintenance of ${app}`,
     commands[name].consequences?.(options) ?? [],
   )
+  const before = await client(options).get<AppView>(`/v1/apps/${app}`)
   const done = await send(options, name, { ...options, app, page, keyHash })
   const { regions } = await client(options).get<AppView>(`/v1/apps/${app}`)
   const closed = regions.flatMap((region) => (region.maintenance ? [region.name] : []))
@@ -63,6 +67,35 @@ export async function setMaintenance(mode: "on" | "off", app: string, options: O
     if (key) line("To reach the application until maintenance ends, open this link. It is shown only once:")
     for (const link of links) line(`  ${link}`)
   })
+  const changed = before.regions.filter(
+    ({ name, serving, maintenance }) =>
+      mode === "on" && isTarget(name) && serving && (options.stop || maintenance?.isStopped),
+  )
+  if (changed.length > 0)
+    await awaitInstances(
+      options,
+      app,
+      changed.map(({ name }) => name),
+    )
+}
+
+/** Waits until the instances of these regions have stopped, or without `--stop` are healthy again. */
+async function awaitInstances(options: Options, app: string, regions: readonly string[]): Promise<void> {
+  let pending = regions
+  await until(instancesWithin, options.stop ? "the stop" : "the start", async () => {
+    const all = await client(options).get<InstanceView[]>(`/v1/apps/${app}/servers`)
+    pending = regions.filter((name) => {
+      const own = all.filter(({ region }) => region === name)
+      const isHealthy = own.some(({ process, state, kept }) => !process && !kept && state === "ready")
+      return options.stop ? own.length > 0 : !isHealthy
+    })
+    return pending.length === 0
+  })
+  if (pending.length > 0)
+    throw new Stop(
+      exit.running,
+      `${pending.join(", ")} ${options.stop ? "still has instances, which may write" : "has no healthy instance yet"}. See the reason with: immunity status ${app}`,
+    )
 }
 
 async function readPage(file: string): Promise<string> {

@@ -195,10 +195,14 @@ export function releaseCommandEnded(
 export function migrated(app: Application, number: RolloutNumber): Application {
   const rollout = app.rollouts[number]
   if (!rollout) return app
-  return inRelease(app, rollout.release, (release) => ({
-    ...release,
-    migratedIn: [...(release.migratedIn ?? []), rollout.region],
-  }))
+  return inRelease(app, rollout.release, (release) => {
+    const { [rollout.region]: again, ...elsewhere } = release.migratesAgainFrom ?? {}
+    return {
+      ...release,
+      migratedIn: [...(release.migratedIn ?? []), rollout.region],
+      ...(again !== undefined && { migratesAgainFrom: elsewhere }),
+    }
+  })
 }
 
 /** Orders regions as the newest release lists them; a dropped region stays while it still runs something. */

@@ -3,7 +3,7 @@ import { featuresOf, isPlatformRouter } from "../model/routers.ts"
 import type { Maintenance } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
-import { regionPolicy } from "../state/rollout.ts"
+import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { chosenRegions } from "./chosen-regions.ts"
 
 const defaultMessage = "This service is undergoing maintenance. Please try again shortly."
@@ -27,11 +27,16 @@ export function startMaintenance(draft: Draft, command: StartCommand): Refusal |
         `${region.name} uses router: ${router}, which supports neither a custom maintenance page nor a bypass; use --message instead`,
       )
     const active = activeIn(draft.state, region)
-    if (command.stop && active && active.phase.name !== "queued")
+    if (command.stop && active && !mayStop(active)) {
+      const target = `${draft.state.app}#${active.number}`
+      const way = active.hadTraffic
+        ? `halt it with: immunity halt ${target}`
+        : `end it with: immunity rollback ${target}`
       return refuse(
         "wrong-phase",
-        `rollout ${active.number} is in progress in ${region.name}; wait for it, or end it with: immunity rollback ${draft.state.app}#${active.number}`,
+        `rollout ${active.number} is in progress in ${region.name}; wait for it, or ${way} --reason WHY`,
       )
+    }
     draft.add(
       { type: "maintenance-started", region: region.name, ...settingsOf(command, region.maintenance) },
       command.reason,
@@ -39,6 +44,10 @@ export function startMaintenance(draft: Draft, command: StartCommand): Refusal |
   }
   return undefined
 }
+
+/** A halted release may have a migration to revert. Once it has had traffic, its release command is over. */
+const mayStop = ({ phase, hadTraffic }: Rollout): boolean =>
+  phase.name === "queued" || (hadTraffic && phase.name === "holding" && phase.hold.why === "halted")
 
 /** During maintenance, a new page keeps the key valid, and a new key alone keeps the page. */
 function settingsOf(command: StartCommand, current: Maintenance | undefined) {

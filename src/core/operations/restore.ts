@@ -8,7 +8,7 @@ import { interruptReleaseCommand } from "../rollout/release-command.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
 import { supersede } from "../rollout/supersede.ts"
 import type { Application, Region, Release } from "../state/application.ts"
-import { isReplacingData } from "../state/data-jobs.ts"
+import { isReplacingData, isStopped } from "../state/data-jobs.ts"
 import type { Command } from "../state/input.ts"
 import { activeIn, productionRegions, stableIn } from "../state/places.ts"
 import { scaleForRollback } from "../state/process-types.ts"
@@ -187,4 +187,18 @@ export function beginRestore(draft: Draft, region: Region): void {
     },
     because,
   )
+}
+
+/**
+ * Completes a rollback in a stopped region without instances, as one to a kept pool does. Otherwise the newer release
+ * would start with the region, on data whose migration may have been reverted.
+ */
+export function restoreWhileStopped(draft: Draft, region: Region): void {
+  const { state } = draft
+  const rollout = activeIn(state, region)
+  if (rollout?.purpose !== "restore" || rollout.phase.name !== "queued") return
+  if (!isStopped(state, region.name) || isReplacingData(state, region.name)) return
+  const because = `${region.name} is stopped, so the restored release has not been started yet`
+  draft.conclude({ type: "rollout-started", rollout: rollout.number }, because)
+  draft.conclude({ type: "rollout-succeeded", rollout: rollout.number }, because)
 }

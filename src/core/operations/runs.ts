@@ -4,6 +4,7 @@ import { isLeft } from "../instances/servers.ts"
 import type { AppName, JobId } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import type { Application, Region, Run } from "../state/application.ts"
+import { isStopped } from "../state/data-jobs.ts"
 import type { Effect } from "../state/effects.ts"
 import type { Command, Fact, ServerFacts } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
@@ -55,6 +56,8 @@ export function startRun(
 function servingRollout(app: Application, region: Region): Rollout | undefined {
   const [stable, active] = [stableIn(app, region), activeIn(app, region)]
   if (!active || active.phase.name === "queued") return stable
+  // A stopped region has no weights, and only the newer release can revert its migration.
+  if (isStopped(app, region.name)) return active
   return !stable || (region.weights[active.number] ?? 0) > 50 ? active : stable
 }
 

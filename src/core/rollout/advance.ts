@@ -11,6 +11,7 @@ import { shortCommit } from "../model/ids.ts"
 import { testJob } from "../model/test-jobs.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Region } from "../state/application.ts"
+import { isStopped } from "../state/data-jobs.ts"
 import { hasCutOver } from "../state/pause.ts"
 import { awaitsReleaseCommand, runningIn, webInstances } from "../state/places.ts"
 import { addressesOf } from "../state/region-addresses.ts"
@@ -156,8 +157,10 @@ function provision(
   }
   if (draft.at >= phase.deadline) {
     const unknown = live(rollout, region).filter((instance) => isLost(draft.state, instance.server))
-    const nowhere = regionPolicy(rollout).servers.every((server) => isLeft(draft.state, server))
-    // A lost server is not the release's fault, so the deadline starts again.
+    const nowhere =
+      isStopped(draft.state, region.name) ||
+      regionPolicy(rollout).servers.every((server) => isLeft(draft.state, server))
+    // A stopped region or a lost server is not the release's fault, so the deadline starts again.
     if (nowhere || (unknown.length > 0 && ready.length + unknown.length >= needed))
       return startProvisioning(draft, rollout, phase.step)
     const [failure] = runningIn(region)

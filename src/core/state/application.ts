@@ -275,6 +275,11 @@ export type Release = {
   readonly reverted?: true | undefined
   /** The regions in which its release command has succeeded, or was skipped. */
   readonly migratedIn?: readonly RegionName[] | undefined
+  /**
+   * By region: the first rollout that must run its release command again, because a one-off command in the stopped
+   * region may have reverted its migration.
+   */
+  readonly migratesAgainFrom?: Readonly<Record<RegionName, RolloutNumber>> | undefined
   readonly digest: Digest
   /** Belongs to the release, so that a rollback restores the configuration too. */
   readonly configuration: Configuration

@@ -96,13 +96,14 @@ export function poolOf({ regions }: Application, id: string): Rollout["number"] 
 }
 
 /** Whether the rollout may not start instances yet. */
-export const awaitsReleaseCommand = (
+export function awaitsReleaseCommand(
   app: Application,
-  { policy, purpose, release, region }: Rollout,
-): boolean =>
-  policy.releaseCommand !== undefined &&
-  purpose === "deploy" &&
-  !app.releases[release]?.migratedIn?.includes(region)
+  { number, policy, purpose, release, region }: Rollout,
+): boolean {
+  if (policy.releaseCommand === undefined || purpose !== "deploy") return false
+  const { migratedIn, migratesAgainFrom } = app.releases[release] ?? {}
+  return !migratedIn?.includes(region) || number >= (migratesAgainFrom?.[region] ?? Infinity)
+}
 
 /** The commits that serve production, or any region if there is no production yet. */
 export function liveCommits(app: Application): readonly CommitId[] {

@@ -152,7 +152,7 @@ export const operationCommands = {
     consequences: ({ region, stop }) => [
       `every request to ${region ?? "production"} gets a 503 page; instances and workers ${stop ? "stop, while services keep running" : "keep running"}`,
       stop
-        ? "releases and rollbacks wait until maintenance ends"
+        ? "releases wait until maintenance ends; a rollback takes effect without starting instances"
         : "releases and migrations can start, but their analysis waits until maintenance ends",
     ],
     label: "Start maintenance",

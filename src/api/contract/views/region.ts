@@ -127,7 +127,14 @@ export const RegionView = Type.Object({
   /** The release that a rollback in progress returns to. */
   restoring: maybe(Type.String()),
   maintenance: maybe(
-    Type.Object({ by: Type.String(), at: Type.Number(), reason: Type.String(), message: Type.String() }),
+    Type.Object({
+      by: Type.String(),
+      at: Type.Number(),
+      reason: Type.String(),
+      message: Type.String(),
+      /** Its instances, workers and scheduled commands are stopped as well. */
+      isStopped: maybe(Type.Boolean()),
+    }),
   ),
   name: Type.String(),
   production: Type.Boolean(),

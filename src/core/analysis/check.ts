@@ -55,7 +55,7 @@ export function checkOf(draft: Draft, result: AnalysisFact): Check | undefined {
   if (isHeldForOutage(rollout)) return undefined
   // The comparison may have begun anew while this result was being measured.
   if ((result.comparedSince ?? Infinity) < (rollout.comparedSince ?? 0)) return undefined
-  const window = windowOf(phase)
+  const window = windowOf(rollout, phase, result)
   const fact = window || !("window" in phase) ? result : { ...result, observed: phase.window.observed }
   const isBake = fact.stage === "baking"
   const hasKnownTraffic = !isBake || !fact.routesUnknown
@@ -104,9 +104,13 @@ export function checkOf(draft: Draft, result: AnalysisFact): Check | undefined {
   }
 }
 
-/** A step has no window before it has its traffic. */
-const windowOf = (phase: Underway): Window | undefined =>
-  "window" in phase && (phase.name !== "shifting" || phase.reachedAt !== undefined) ? phase.window : undefined
+/** The window to which a result counts: none before its step has its traffic, or if it was measured before then. */
+function windowOf(rollout: Rollout, phase: Underway, { observedSince }: AnalysisFact): Window | undefined {
+  if (!("window" in phase) || (phase.name === "shifting" && phase.reachedAt === undefined)) return undefined
+  return observedSince === undefined || observedSince === judgedFrom(rollout, phase)
+    ? phase.window
+    : undefined
+}
 
 /** When the warm-up of a phase ends, and its window begins. That of a step starts when it has its traffic. */
 export function judgedFrom(rollout: Rollout, phase: Underway): Instant {

@@ -240,6 +240,8 @@ export type Fact =
       readonly sourceBroken: boolean
       /** Observed time in this stage and step, in milliseconds; only intervals with data for both cohorts. */
       readonly observed: Duration
+      /** The start of the window to which `observed` belongs; absent: the present one. */
+      readonly observedSince?: Instant | undefined
       readonly evidence: string
       /**
        * Instances that refuse the router's connections or fail its checks, whatever the agent's probe says.

@@ -177,6 +177,7 @@ export class AnalysisRun {
       verdicts: found.map((verdict) => (isPending(verdict) ? { ...verdict, pending: true } : verdict)),
       sourceBroken: this.#comparison.sourceBroken(),
       observed,
+      observedSince: spec.judgeFrom,
       evidence: kept.hash,
       traffic: this.#counted,
       hints: isHanging ? [...hints, hanging] : hints,

@@ -125,3 +125,17 @@ it("still rolls back while the next instance is tested", async () => {
   await scenario.until(() => !isAt(scenario, "verifying", 1))
   expect(newest(scenario.world, "prod").phase.name).toBe("aborting")
 })
+
+it("does not end a step on a late result of the step before it", async () => {
+  const scenario = new Scenario()
+  await scenario.until(() => hasTraffic(scenario, 0))
+  const [earlier] = scenario.world.measures()
+  await scenario.until(() => hasTraffic(scenario, 1))
+  scenario.world.now += 1_000
+  if (earlier) await scenario.measure(earlier)
+  expect(newest(scenario.world, "prod").phase).toMatchObject({
+    name: "shifting",
+    step: 1,
+    window: { observed: 0, extensions: 0 },
+  })
+})

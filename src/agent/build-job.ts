@@ -88,7 +88,7 @@ export async function runBuild(
       note(`the build has no Git repository: ${errorText(error)}`),
     )
   const packages = await cache.find(tree, spec, variables, runtime?.version)
-  if (packages && (await cache.restore(app, packages, tree, workspace)))
+  if (packages && !spec.fresh && (await cache.restore(app, packages, tree, workspace)))
     note(`reusing ${packages.folder} from the previous build because the lock file is unchanged`)
   await chownToConfinedUser(tree)
   await chownToConfinedUser(scratch)
@@ -106,6 +106,8 @@ export async function runBuild(
     output: spec.output,
     dockerfile: spec.dockerfile,
     target: spec.target,
+    fresh: spec.fresh,
+    cacheSince: spec.cacheSince,
     network: spec.network,
     timeout: spec.timeout,
     priority,
@@ -124,7 +126,11 @@ export async function runBuild(
   const built = await builder.build(request, log.write, signal)
   if (built.kind === "built") {
     if (packages) await cache.save(app, packages, built.digest)
-    return runtime && !isImage ? { ...built, node: runtime.version } : built
+    return {
+      ...built,
+      ...(runtime && !isImage && { node: runtime.version }),
+      ...(spec.fresh && { fresh: true }),
+    }
   }
   const because = `${built.because}: ${await failingLine(logFile, { app, isImage, isBuild: true })}`
   return { kind: "failed", because: `${because}${offline(spec, because)}${unfetched(managers, because)}` }

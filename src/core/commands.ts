@@ -12,6 +12,7 @@ import { requestBisection } from "./operations/bisect.ts"
 import { configure, restoreConfiguration } from "./operations/configure.ts"
 import { deploy } from "./operations/deploy.ts"
 import { endMaintenance, startMaintenance } from "./operations/maintenance.ts"
+import { rebuild } from "./operations/rebuild.ts"
 import { addApp, changeSource, renameApp } from "./operations/registration.ts"
 import { releaseImage } from "./operations/release-image.ts"
 import { refusedAsRemoved, removeApp, removeRegion } from "./operations/remove.ts"
@@ -56,7 +57,7 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
     case "release-image":
       return releaseImage(draft, command.commit, command.image, command.reason)
     case "deploy":
-      return deploy(draft, command)
+      return command.rebuild ? rebuild(draft, command) : deploy(draft, command)
     case "override":
       return override(draft, command.region, command.duration, command.reason)
     case "approve":

@@ -1,5 +1,6 @@
 import { evolveBisection } from "./evolve/bisection.ts"
 import { metered } from "./evolve/cost.ts"
+import { buildFailed, buildStarted, built, commitSuperseded } from "./evolve/evolve-builds.ts"
 import { evolveDrill } from "./evolve/evolve-drill.ts"
 import { evolveExploration } from "./evolve/evolve-exploration.ts"
 import { evolveExternal } from "./evolve/evolve-external.ts"
@@ -10,11 +11,8 @@ import { evolveMigrationTrial, evolveSnapshotRestore } from "./evolve/evolve-mig
 import { becameReady, crashed, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
 import { evolveQueueHalt } from "./evolve/evolve-queue-halt.ts"
 import {
-  built,
   commitOf,
   configured,
-  counted,
-  inState,
   knownPolicy,
   migrated,
   onBranch,
@@ -157,9 +155,7 @@ function happened(app: Application, recorded: Recorded): Application {
         },
       })
     case "commit-superseded":
-      return inState(app, event.commit, (state) =>
-        "policy" in state ? { name: "superseded", policy: state.policy, by: event.supersededBy } : state,
-      )
+      return commitSuperseded(app, event)
     case "commit-chosen":
       return commitChosen(app, event, at)
     case "commits-withdrawn":
@@ -167,33 +163,9 @@ function happened(app: Application, recorded: Recorded): Application {
     case "commits-returned":
       return onBranch(app, event.commits, true)
     case "build-started":
-      return inState(counted(app, event.commit, event.attempt), event.commit, (state) =>
-        "policy" in state
-          ? {
-              name: "building",
-              policy: state.policy,
-              job: event.job,
-              attempt: event.attempt,
-              since: at,
-              configuration: app.configuration.version,
-              ...(state.name === "waiting" ? imageOf(state) : {}),
-              ...(event.bisects ? { bisects: true } : {}),
-            }
-          : state,
-      )
+      return buildStarted(app, event, at)
     case "build-failed":
-      return inState(app, event.commit, (state) =>
-        state.name === "building"
-          ? {
-              name: "failed",
-              policy: state.policy,
-              because: event.because,
-              job: event.job,
-              attempt: state.attempt,
-              configuration: state.configuration,
-            }
-          : state,
-      )
+      return buildFailed(app, event)
     case "build-succeeded":
       return built(app, event, at)
     case "configuration-changed":
@@ -554,5 +526,3 @@ const withoutEmpty = (app: Application): Application =>
   app.regions.some(isOver) ? { ...app, regions: app.regions.filter((region) => !isOver(region)) } : app
 
 const isOver = (region: Region): boolean => region.removed === true && runningIn(region).length === 0
-
-const imageOf = ({ image }: { readonly image?: string | undefined }) => (image === undefined ? {} : { image })

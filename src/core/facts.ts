@@ -3,6 +3,7 @@ import { handleRehearsal } from "./analysis/handle-rehearsal.ts"
 import { drillTestEnded } from "./drills/drill.ts"
 import { orderBetween } from "./evolve/bisection.ts"
 import type { Draft } from "./evolve/draft.ts"
+import { isSameArtifact } from "./evolve/evolve-builds.ts"
 import { analyzed } from "./external/analyses.ts"
 import { rollbackHookEnded } from "./external/rollback.ts"
 import { hookResponded } from "./hooks/hooks.ts"
@@ -17,6 +18,7 @@ import { followCertificates } from "./operations/certificates.ts"
 import { followAddresses } from "./operations/follow-addresses.ts"
 import { followSchedules } from "./operations/follow-schedules.ts"
 import { branchRewritten, checksReported, commitSeen, sourceRead } from "./operations/follow-source.ts"
+import { objectionToRebuilt } from "./operations/rebuild.ts"
 import { awaitWriters, endSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
 import { mayRunSchedule } from "./operations/scheduled-commands.ts"
@@ -135,7 +137,11 @@ function jobEnded(draft: Draft, fact: Extract<Fact, { type: "job-ended" }>): und
   )
   const { outcome } = fact
   if (commit) {
-    if (outcome.kind === "built") {
+    const original =
+      commit.state.name === "building" ? draft.state.releases[commit.state.rebuilds ?? ""] : undefined
+    const objection =
+      original && outcome.kind === "built" ? objectionToRebuilt(draft.state, original.id, outcome) : undefined
+    if (outcome.kind === "built" && objection === undefined) {
       const { nextRelease, bisection } = draft.state
       const isTried = commit.state.name === "building" && commit.state.bisects
       const order = isTried && bisection ? orderBetween(draft.state, bisection) : nextRelease
@@ -148,10 +154,13 @@ function jobEnded(draft: Draft, fact: Extract<Fact, { type: "job-ended" }>): und
           order,
           ...(outcome.node && { node: outcome.node }),
         },
-        "the build succeeded",
+        original && isSameArtifact(original, outcome)
+          ? "the result is identical to the live release, so nothing is rolled out"
+          : "the build succeeded",
       )
     } else {
-      const because = outcome.kind === "failed" ? outcome.because : "the build produced no artifact"
+      const because =
+        outcome.kind === "failed" ? outcome.because : (objection ?? "the build produced no artifact")
       draft.conclude({ type: "build-failed", commit: commit.id, job: fact.job, because }, because)
     }
     return

@@ -80,6 +80,8 @@ const builds = (app: Application): readonly Effect[] =>
       ...given,
       ...(folder && { folder }),
       ...(isHotfix(app, commit.id) && { hotfix: true }),
+      ...(commit.state.rebuilds !== undefined && { fresh: true }),
+      ...(app.rebuild && { cacheSince: app.rebuild.job }),
       ...(dockerfile === undefined ? {} : { dockerfile }),
       ...(target === undefined ? {} : { target }),
     } as const

@@ -33,7 +33,12 @@ function stepsOf(before: Application, after: Application, recorded: Recorded): r
       const building = before.commits.find(({ id }) => id === event.commit)?.state
       if (building?.name !== "building" || building.bisects) return []
       const artifact = event.type === "build-succeeded" && {
-        release: builtRelease(event.commit),
+        release:
+          building.rebuilds === undefined
+            ? builtRelease(event.commit)
+            : after.rebuild?.state === "built"
+              ? after.rebuild.release
+              : building.rebuilds,
         digest: event.digest,
       }
       return [{ kind: "build-finished", build: building.job, ...(artifact && { artifact }) }]

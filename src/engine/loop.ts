@@ -230,7 +230,7 @@ export class ApplicationLoop implements Holding {
 
   /** Reads the repository first if a command may mean a commit that was pushed, or has passed its checks, since the last poll. */
   async fetchFor(command: Command): Promise<void> {
-    if (command.type !== "deploy") return
+    if (command.type !== "deploy" || command.rebuild) return
     const { commit, hotfix, skipChecks } = command
     const { commits, source } = this.ledger.peek()
     const mayBeNew = commit === undefined ? hotfix : !commits.some(({ id }) => id.startsWith(commit))

@@ -37,6 +37,10 @@ export type BuildSpec = BuildVariables & {
   /** See `BuildPolicy.dockerfile`. */
   readonly dockerfile?: string | undefined
   readonly target?: string | undefined
+  /** Pull the base images again, and use no cached layer. */
+  readonly fresh?: boolean | undefined
+  /** The job of the latest fresh build. No `RUN` is taken from a cache that is older. */
+  readonly cacheSince?: string | undefined
   /** Called with each instruction of a Dockerfile as it begins. */
   readonly onStep?: ((step: string) => void) | undefined
   readonly network: "none" | "allowed"

@@ -129,6 +129,10 @@ export type ImageSpec = {
   readonly dockerfile?: string | undefined
   /** The stage that becomes the image; absent: the last one. */
   readonly target?: string | undefined
+  /** Pull the base images again, or fail, and use no cached layer. */
+  readonly fresh?: boolean | undefined
+  /** The job of the latest fresh build. No `RUN` is taken from a cache that is older. */
+  readonly cacheSince?: string | undefined
   /** Called with each instruction as it begins. */
   readonly onStep?: ((step: string) => void) | undefined
   /** Absent for a base image, which belongs to no commit. */

@@ -2,6 +2,7 @@
 
 import { Type } from "typebox"
 import { bridgeValuePattern } from "../core/model/bridge.ts"
+import { releaseSuffixPattern } from "../core/model/configuration.ts"
 import { dataFolder } from "../core/model/data-folder.ts"
 import type { Digest } from "../core/model/ids.ts"
 import { maxima } from "../core/model/maxima.ts"
@@ -33,7 +34,7 @@ const command = Type.String({ minLength: 1, maxLength: 20_000, pattern: "^[^\\u0
 const label = Type.String({ pattern: "^[a-z0-9][a-z0-9_.-]{0,59}$" })
 export const digest = Type.Unsafe<Digest>(Type.String({ pattern: "^sha256:[0-9a-f]{64}$" }))
 const commit = Type.String({ pattern: "^[0-9a-f]{40,64}$" })
-const release = Type.String({ pattern: "^[0-9a-f]{40,64}(\\.c[1-9][0-9]{0,8})?$" })
+const release = Type.String({ pattern: `^[0-9a-f]{40,64}${releaseSuffixPattern}$` })
 
 const Health = Type.Object(
   {
@@ -249,6 +250,8 @@ const Job = Type.Union([
     target: Type.Optional(text),
     static: Type.Optional(text),
     hotfix: Type.Optional(Type.Boolean()),
+    fresh: Type.Optional(Type.Boolean()),
+    cacheSince: Type.Optional(id),
     ...jobVariables,
   }),
   Type.Object({

@@ -6,11 +6,11 @@ import type { ComparePolicy, Policy, RegionPolicy } from "../core/model/policy.t
 import { isRepeated } from "../core/model/test-jobs.ts"
 import type { Verdict, VerdictKind } from "../core/model/verdict.ts"
 import type { Application, Instance, Region, Source } from "../core/state/application.ts"
-import type { Effect, MeasureSpec, RouteSpec } from "../core/state/effects.ts"
+import type { Effect, JobOfKind, MeasureSpec, RouteSpec } from "../core/state/effects.ts"
 import { isDataJob } from "../core/state/effects.ts"
 import { emptyApplication } from "../core/state/empty-application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
-import type { Command, Fact, InstanceFacts } from "../core/state/input.ts"
+import type { Command, Fact, InstanceFacts, JobOutcome } from "../core/state/input.ts"
 import type { Limits } from "../core/state/limits.ts"
 import { wanted } from "../core/wanted.ts"
 import type { MemoryPlatform } from "./memory-platform.ts"
@@ -270,7 +270,7 @@ export class CoreWorld {
           (failingTests?.has(job.release) || (flakyTests?.has(job.release) && !isRepeated(job.id)))
         const outcome =
           job.kind === "build"
-            ? ({ kind: "built", digest: `sha256:${job.commit.padEnd(64, "0")}`, bytes: 1 } as const)
+            ? builtBy(job)
             : fails
               ? ({ kind: "failed", because: "exit code 1" } as const)
               : ({ kind: "passed" } as const)
@@ -326,6 +326,14 @@ export class CoreWorld {
     }
   }
 }
+
+/** A rebuild has another digest than the commit's first build. */
+const builtBy = ({ commit, fresh }: JobOfKind<"build">): JobOutcome => ({
+  kind: "built",
+  digest: `sha256:${commit.padEnd(64, fresh ? "f" : "0")}`,
+  bytes: 1,
+  ...(fresh && { fresh }),
+})
 
 export const verdict = (kind: VerdictKind, critical: boolean, more: Partial<Verdict> = {}): Verdict => ({
   metric: critical ? "error_rate" : "latency_p50",

@@ -32,6 +32,8 @@ const acts: Readonly<Record<string, Act>> = {
       n % 3 === 0 ? rehearsing : papiPolicy(),
       n % 7 === 0 ? ["db/migrate/1"] : n % 5 === 0 ? ["sql/contract/1"] : ["a.js"],
     ),
+  rebuild: (world) =>
+    void world.dispatch({ type: "deploy", commit: undefined, rebuild: true, reason: "a security update" }),
   drill: (world, n) =>
     void world.dispatch({ type: "drill", region: n % 2 ? "prod4" : undefined, reason: "the audit" }),
   releasePools: (world, n) =>

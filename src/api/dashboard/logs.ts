@@ -76,7 +76,12 @@ function sourcesIn(events: readonly Recorded[]): readonly LogSource[] {
         rollouts.set(event.rollout, event)
         return []
       case "build-started": {
-        const label = event.attempt > 1 ? `Build, attempt ${event.attempt}` : "Build"
+        const label =
+          event.rebuilds !== undefined
+            ? "Rebuild"
+            : event.attempt > 1
+              ? `Build, attempt ${event.attempt}`
+              : "Build"
         return { id: event.job, kind: "build", label, commit: shortCommit(event.commit) }
       }
       case "verifying-started":

@@ -8,7 +8,7 @@ import type { Instant } from "../../core/model/time.ts"
 import { skipReasons } from "../../core/operations/follow-source.ts"
 import { whyBehind } from "../../core/operations/stale-journal.ts"
 import { treatmentOf } from "../../core/rollout/treatment.ts"
-import type { Application, Commit, Region } from "../../core/state/application.ts"
+import type { Application, Commit, Rebuild, Region } from "../../core/state/application.ts"
 import { nameOf } from "../../core/state/names.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
 import { webInstances } from "../../core/state/places.ts"
@@ -63,6 +63,7 @@ export function appView(
     drills: drillViews(app),
     locks: app.locks.map((lock) => lockView(app, lock)),
     regions: app.regions.map((region) => regionView(app, region, conditions, at)),
+    rebuild: app.rebuild && rebuildView(app.rebuild),
     commits: app.commits
       .slice(-20)
       .reverse()
@@ -216,6 +217,12 @@ function commitView(app: Application, commit: Commit): CommitView {
     job: state.name === "building" || state.name === "failed" ? state.job : undefined,
   }
 }
+
+const rebuildView = (rebuild: Rebuild): AppView["rebuild"] => ({
+  ...rebuild,
+  commit: shortCommit(rebuild.commit),
+  ...(rebuild.state === "built" && { release: shortCommit(rebuild.release) }),
+})
 
 function lockView(app: Application, lock: Application["locks"][number]): LockView {
   return {

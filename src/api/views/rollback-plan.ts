@@ -1,7 +1,7 @@
 import { decide } from "../../core/decide.ts"
 import type { Refusal } from "../../core/evolve/draft.ts"
 import { evolve } from "../../core/evolve.ts"
-import { changedKeys, changesBetween, commitOf } from "../../core/model/configuration.ts"
+import { buildOf, changedKeys, changesBetween, commitOf } from "../../core/model/configuration.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { commitsSince } from "../../core/releases/data-barrier.ts"
@@ -34,7 +34,7 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
     const release = after.releases[restored ?? app.rollouts[pool ?? 0]?.release ?? ""]
     return release ? [{ region: region.name, release }] : []
   })
-  const named = destinations.find(({ release }) => commitOf(release.id) === commitOf(selected?.release ?? ""))
+  const named = destinations.find(({ release }) => buildOf(release.id) === buildOf(selected?.release ?? ""))
   const target = (named ?? destinations[0])?.release
   const replaced = regions
     .flatMap((region) => [stableIn(app, region), activeIn(app, region)])

@@ -64,7 +64,7 @@ export function titleOf(event: Event): string {
     case "commit-chosen":
       return `Commit ${shortCommit(event.commit)} selected for deployment`
     case "build-started":
-      return `Build of ${shortCommit(event.commit)} started`
+      return `${event.rebuilds === undefined ? "Build" : "Rebuild"} of ${shortCommit(event.commit)} started`
     case "build-succeeded":
       return `Built ${shortCommit(event.commit)} as ${event.digest.slice(0, 19)}`
     case "build-failed":

@@ -10,7 +10,7 @@ import { declare, type Own, type Run, send } from "./declared.ts"
 import { drill } from "./drill.ts"
 import {
   type ActionOptions,
-  commitIn,
+  buildIn,
   followCommit,
   followRollout,
   followSearch,
@@ -20,6 +20,7 @@ import { printKillSwitch } from "./kill-switch.ts"
 import { unlock } from "./locks.ts"
 import { setMaintenance } from "./maintenance.ts"
 import { preview } from "./preview.ts"
+import { type DeployOptions, rebuild } from "./rebuild.ts"
 import { remove } from "./remove.ts"
 import { accept, withdraw } from "./responses.ts"
 import { followRestore, type RollbackOptions, rollbackApp } from "./rollback.ts"
@@ -124,16 +125,13 @@ async function newestAttempt(options: ActionOptions, view: RolloutView): Promise
   const { rollouts } = await client(options).get<AppView>(`/v1/apps/${view.app}`)
   const { region, commit } = view.summary
   const same = rollouts.filter(
-    (rollout) => rollout.region === region && commitIn(rollout.commit) === commitIn(commit),
+    (rollout) => rollout.region === region && buildIn(rollout.commit) === buildIn(commit),
   )
   return Math.max(...same.map((rollout) => rollout.number))
 }
 
-async function deploy(
-  app: string,
-  commit: string | undefined,
-  options: ActionOptions & { readonly hotfix?: boolean; readonly skipChecks?: boolean },
-): Promise<void> {
+async function deploy(app: string, commit: string | undefined, options: DeployOptions): Promise<void> {
+  if (options.rebuild) return rebuild(app, commit, options)
   const limit = timeoutOf(options.timeout)
   const view = await client(options).get<AppView>(`/v1/apps/${app}`)
   const nameIn = ({ commits }: AppView): string =>

@@ -8,7 +8,14 @@ import { type Common, client } from "./target.ts"
 const pollInterval = 250
 
 /** `7be2d4e.c3` → `7be2d4e`; the views name releases in their `commit` fields. */
-export const commitIn = (release: string): string => release.replace(/\..*/, "")
+const commitIn = (release: string): string => release.replace(/\..*/, "")
+
+/** `7be2d4e.b2.c3` → `7be2d4e.b2`: the build, without a change of the configuration. */
+export const buildIn = (release: string): string => release.replace(/\.c\d+$/, "")
+
+/** Whether a release is of a commit, or of a rebuild such as `7be2d4e.b2`. */
+const isOf = (wanted: string, release = ""): boolean =>
+  commitIn(release) === wanted || buildIn(release) === wanted
 
 /** Options of every command whose result can be waited for. */
 export type ActionOptions = Common & {
@@ -66,8 +73,8 @@ export async function followSearch(
 }
 
 /**
- * Waits until a commit is live everywhere, has failed, or needs an operator. Rollouts that had ended `before`
- * do not count.
+ * Waits until a commit, or a rebuild of it, is live everywhere, has failed, or needs an operator. Rollouts that had
+ * ended `before` do not count.
  */
 export async function followCommit(
   options: Common,
@@ -80,13 +87,13 @@ export async function followCommit(
     before?.rollouts.flatMap(({ number, endedAt }) => (endedAt === undefined ? [] : [number])),
   )
   const isOwn = (rollout: RolloutSummary): boolean =>
-    commitIn(rollout.commit) === commit && !past.has(rollout.number)
+    isOf(commit, rollout.commit) && !past.has(rollout.number)
   let code: number = exit.running
   let view = await client(options).get<AppView>(`/v1/apps/${app}`)
   await until(limit, `${app} ${commit}`, async () => {
     view = await client(options).get<AppView>(`/v1/apps/${app}`)
     const mine = view.rollouts.filter(isOwn)
-    const { state, detail } = view.commits.find((known) => known.commit === commit) ?? {}
+    const { state, detail } = view.commits.find((known) => known.commit === commitIn(commit)) ?? {}
     if (state === "waiting" && detail) report(options, commit, { phase: detail, sentence: `is ${detail}` })
     for (const rollout of mine) report(options, `${app}#${rollout.number}`, rollout)
     const found = endOfCommit(view, commit, mine)
@@ -104,16 +111,14 @@ export async function followCommit(
 }
 
 function endOfCommit(view: AppView, commit: string, rollouts: readonly RolloutSummary[]): number | undefined {
-  const { state, tone } = view.commits.find((known) => known.commit === commit) ?? {}
+  const { state, tone } = view.commits.find((known) => known.commit === commitIn(commit)) ?? {}
   if (state === "failed" || state === "refused" || (state === "waiting" && tone === "bad")) return exit.badEnd
   if (state === "superseded") return exit.undecided
   // An application has no regions before its first build.
   const { regions } = view
   if (
     regions.length > 0 &&
-    regions.every(
-      (region) => commitIn(region.serving?.commit ?? "") === commit && region.active === undefined,
-    )
+    regions.every((region) => isOf(commit, region.serving?.commit) && region.active === undefined)
   )
     return exit.ok
   // A configuration change replaces a release of the same commit, so only the latest rollout of a region counts.

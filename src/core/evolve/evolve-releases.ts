@@ -2,10 +2,9 @@ import { commitOf as commitOfRelease, configuredRelease, reconfigured } from "..
 import type { RolloutNumber } from "../model/ids.ts"
 import type { Policy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
-import type { Application, Commit, CommitState, Region } from "../state/application.ts"
+import type { Application, Commit, CommitState } from "../state/application.ts"
 import type { Recorded } from "../state/events.ts"
 import { builtAtOf } from "../state/newest-release.ts"
-import { emptyPlace, runningIn } from "../state/places.ts"
 import { isOpen } from "../state/rollout.ts"
 import { withoutTrialsOn } from "./evolve-migration-trial.ts"
 import { inPool, inRegion, inRelease } from "./update.ts"
@@ -32,11 +31,6 @@ export function knownPolicy(app: Application, policy: Policy): Policy {
   const known = before && "policy" in before ? before.policy : Object.values(app.releases).at(-1)?.policy
   return known && JSON.stringify(known) === JSON.stringify(policy) ? known : policy
 }
-
-export const counted = (app: Application, commit: string, attempt: number): Application => ({
-  ...app,
-  buildAttempts: { ...app.buildAttempts, [commit]: attempt },
-})
 
 export const withCommit = (app: Application, commit: Commit): Application => ({
   ...app,
@@ -69,41 +63,6 @@ export function onBranch(app: Application, ids: readonly string[], has: boolean)
   }
 }
 
-export function built(
-  app: Application,
-  event: Extract<Recorded["event"], { type: "build-succeeded" }>,
-  at: number,
-): Application {
-  const commit = app.commits.find((known) => known.id === event.commit)
-  if (!commit || !("policy" in commit.state)) return app
-  const { policy } = commit.state
-  return {
-    ...inState(app, event.commit, () => ({ name: "built" })),
-    nextRelease: Math.max(app.nextRelease, event.order + 1),
-    // An older commit, which is only tried, decides nothing about the regions.
-    regions: event.order < app.nextRelease ? app.regions : followPolicy(app.regions, policy),
-    releases: {
-      ...app.releases,
-      [event.commit]: {
-        id: event.commit,
-        order: event.order,
-        digest: event.digest,
-        configuration: app.configuration,
-        configuredBy: [],
-        bytes: event.bytes,
-        builtAt: at,
-        ...(event.node && { node: event.node }),
-        irreversible: commit.irreversible,
-        policy,
-        subject: commit.subject,
-        author: commit.author,
-        email: commit.email,
-        ...(commit.withdrawn ? { withdrawn: true } : {}),
-      },
-    },
-  }
-}
-
 export function configured(
   app: Application,
   { changes, release, reverts = [] }: Extract<Recorded["event"], { type: "configuration-changed" }>,
@@ -131,7 +90,7 @@ export function released(
   const { selected: _selected, reverted: _reverted, migratedIn: _migrated, exploration, ...before } = base
   // An exploration uses no configuration, so its result still holds.
   const explored = exploration?.result && { exploration }
-  const id = configuredRelease(commitOfRelease(before.id), configuration.version)
+  const id = configuredRelease(before.id, configuration.version)
   // Settings that move to another commit keep their authors, who may not approve them.
   const since = keepsOrder ? base.configuration.version + 1 : configuration.version
   const authors = Object.values(app.releases).flatMap((known) =>
@@ -203,20 +162,4 @@ export function migrated(app: Application, number: RolloutNumber): Application {
       ...(again !== undefined && { migratesAgainFrom: elsewhere }),
     }
   })
-}
-
-/** Orders regions as the newest release lists them; a dropped region stays while it still runs something. */
-function followPolicy(regions: readonly Region[], policy: Policy): readonly Region[] {
-  const listed = policy.regions.map((wanted): Region => {
-    const known = regions.find((region) => region.name === wanted.name)
-    if (!known) return emptyPlace(wanted.name, wanted)
-    const { removed: _, ...again } = known
-    return { ...again, policy: wanted }
-  })
-  const dropped = regions.filter(
-    (region) =>
-      !policy.regions.some((wanted) => wanted.name === region.name) &&
-      (region.stable !== undefined || region.active !== undefined || runningIn(region).length > 0),
-  )
-  return [...listed, ...dropped]
 }

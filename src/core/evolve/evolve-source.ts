@@ -3,6 +3,7 @@ import type { Instant } from "../model/time.ts"
 import { type Application, type Commit, type Source, sameSource } from "../state/application.ts"
 import type { Event } from "../state/events.ts"
 import { namesOf } from "../state/names.ts"
+import { rebuildFailed } from "./evolve-builds.ts"
 import { inState } from "./evolve-releases.ts"
 
 export function renamed(app: Application, name: AppName): Application {
@@ -14,24 +15,27 @@ export function renamed(app: Application, name: AppName): Application {
 export function sourceChanged(app: Application, source: Source): Application {
   if (sameSource(app.source, source)) return { ...app, source }
   const isSameFolder = (app.source.folder ?? "") === (source.folder ?? "")
-  return {
-    ...app,
-    source,
-    formerSource: app.formerSource ?? app.source,
-    commits: isSameFolder ? app.commits : withoutLastRefused(app.commits.map(refusedUnlessBuilt)),
-  }
+  const changed = { ...app, source, formerSource: app.formerSource ?? app.source }
+  if (isSameFolder) return changed
+  const idle =
+    app.rebuild?.state === "building"
+      ? rebuildFailed(changed, app.rebuild.commit, "the application's folder has changed")
+      : changed
+  return { ...idle, commits: withoutLastRefused(idle.commits.map(ofFormerFolder)) }
 }
 
 export const sourceRead = ({ formerSource: _, ...app }: Application): Application => app
 
 /** Its policy belongs to the files of the former folder, so it must not be built from the new one. */
-const refusedUnlessBuilt = (commit: Commit): Commit =>
-  "policy" in commit.state && !(commit.state.name === "building" && commit.state.bisects)
-    ? {
-        ...commit,
-        state: { name: "refused", problems: ["it was read before the application's folder changed"] },
-      }
-    : commit
+function ofFormerFolder(commit: Commit): Commit {
+  const { state } = commit
+  if (state.name === "built") return { ...commit, state: { name: "built", origin: "former-folder" } }
+  if (!("policy" in state) || (state.name === "building" && state.bisects)) return commit
+  return {
+    ...commit,
+    state: { name: "refused", problems: ["it was read before the application's folder changed"] },
+  }
+}
 
 /** The next poll reads them again, because the change may have made them valid. */
 const withoutLastRefused = (commits: readonly Commit[]): readonly Commit[] =>

@@ -86,13 +86,23 @@ function same(a: ConfigValue | undefined, b: ConfigValue | undefined): boolean {
   return "sealed" in b && a.sealed === b.sealed
 }
 
-/** The id of the release that combines a commit's build with a configuration. */
-export const configuredRelease = (commit: CommitId, version: number): ReleaseId => `${commit}.c${version}`
+/** The id of the release that combines the artifact of another one with a configuration. */
+export const configuredRelease = (release: ReleaseId, version: number): ReleaseId =>
+  `${buildOf(release)}.c${version}`
+
+/** The release that the build of its artifact created. Releases with the same one differ only in their configuration. */
+export const buildOf = (release: ReleaseId): ReleaseId => release.replace(/\.c\d+$/, "")
+
+/** The release that a later build of a commit creates. */
+export const rebuiltRelease = (commit: CommitId, attempt: number): ReleaseId => `${commit}.b${attempt}`
+
+/** A regular expression for what may follow the commit in the id of a release. */
+export const releaseSuffixPattern = "(\\.b[1-9][0-9]{0,8})?(\\.c[1-9][0-9]{0,8})?"
 
 /** The commit that a release was built from. */
 export const commitOf = (release: ReleaseId): CommitId => release.split(".")[0] ?? ""
 
-/** The release that a commit's build creates. */
+/** The release that a commit's first build creates. */
 export const builtRelease = (commit: CommitId): ReleaseId => String(commit)
 
 /** Compares values, not versions. */

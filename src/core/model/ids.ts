@@ -17,8 +17,8 @@ export type CommitId = Id<"commit">
 export type Digest = `sha256:${string}`
 
 /**
- * The id of the commit, which is built only once. The same build with a changed configuration is another
- * release: `<commit>.c7`.
+ * The id of the commit, for its first artifact. A rebuild is another release, `<commit>.b2`, and so is either one with
+ * a changed configuration: `<commit>.c7`, `<commit>.b2.c7`.
  */
 export type ReleaseId = Id<"release">
 
@@ -36,8 +36,8 @@ export type GroupId = string
  */
 export type JobId = string
 
-/** The display form: `7be2d4e`, or `7be2d4e.c3` with a configuration version. */
+/** The display form: `7be2d4e`, or `7be2d4e.b2.c3` with the numbers of a rebuild and a configuration. */
 export function shortCommit(id: CommitId | ReleaseId): string {
-  const [commit = "", ...configuration] = id.split(".")
-  return [commit.slice(0, 7), ...configuration].join(".")
+  const [commit = "", ...suffixes] = id.split(".")
+  return [commit.slice(0, 7), ...suffixes].join(".")
 }

@@ -1,4 +1,4 @@
-import { commitOf, configuredRelease, sameValues } from "../model/configuration.ts"
+import { buildOf, commitOf, configuredRelease, sameValues } from "../model/configuration.ts"
 import type { ReleaseId } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { contractWait } from "../releases/migrations.ts"
@@ -29,13 +29,13 @@ export function configurationFirst(
   const base = baseIn(app, region)
   const active = activeIn(app, region)
   if (!base || (active && active.purpose !== "deploy")) return undefined
-  const id = configuredRelease(commitOf(base.id), app.configuration.version)
+  const id = configuredRelease(base.id, app.configuration.version)
   const present = app.releases[active?.release ?? ""]
   const isQueued = active?.phase.name === "queued"
   // The values are already on their way.
   if (present && present.id !== id && isCurrent(app, present) && (!isQueued || keepsCommit(app, active)))
     return undefined
-  if (blockOf(app, { id }) || (next && commitOf(next.id) === commitOf(base.id))) return undefined
+  if (blockOf(app, { id }) || (next && buildOf(next.id) === buildOf(base.id))) return undefined
   const waiting = next ?? (isQueued ? present : undefined)
   // Later regions follow the earlier ones. The first one starts a rollout only for a release that is waiting, or
   // because it has lost the values by returning to an older release.
@@ -57,7 +57,7 @@ export function configurationFirst(
 export const hasGivenWay = (app: Application, region: Region, { id }: Release, first: ReleaseId): boolean =>
   rolloutsIn(app, region).some(
     ({ release, phase }) =>
-      commitOf(release) === commitOf(id) && phase.name === "superseded" && phase.by === first,
+      buildOf(release) === buildOf(id) && phase.name === "superseded" && phase.by === first,
   )
 
 /** Undefined unless the region lacks the current configuration, and the region before it serves that. */
@@ -67,7 +67,7 @@ function baseIn(app: Application, region: Region): Release | undefined {
   // A region that only a newer commit has cannot try the configuration with this one.
   const before = app.regions.slice(0, app.regions.indexOf(region)).findLast((one) => lists(serving, one))
   if (before && !passesOn(app, before, region)) return undefined
-  const id = configuredRelease(commitOf(serving.id), app.configuration.version)
+  const id = configuredRelease(serving.id, app.configuration.version)
   if (region.policy.production || !blockOf(app, { id })) return serving
   const [live] = productionRegions(app).flatMap((one) => servedIn(app, one) ?? [])
   return live && lists(live, region) ? live : undefined

@@ -39,6 +39,8 @@ export function deploy(
       "not-allowed",
       `${shortCommit(commit.id)} is no longer on ${state.source.branch}, after a force push or a change of the source; push it again first`,
     )
+  if (commit.state.name === "building" && commit.state.rebuilds !== undefined)
+    return refuse("wrong-phase", `${shortCommit(commit.id)} is being rebuilt; wait for that build to finish`)
   const release = releaseOf(state, commit.id)
   const blockedRelease = release ? blockOf(state, release) : state.quarantine[builtRelease(commit.id)]
   if (blockedRelease) {

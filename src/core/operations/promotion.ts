@@ -18,6 +18,7 @@ import { pendingCheck, queuedChecks } from "../rollout/queued-checks.ts"
 import { yieldToNewer } from "../rollout/supersede.ts"
 import type { Application, Commit, Region, Release } from "../state/application.ts"
 import { dataJobs } from "../state/data-jobs.ts"
+import type { Event } from "../state/events.ts"
 import { headRelease, newestRelease } from "../state/newest-release.ts"
 import { hasCutOver } from "../state/pause.ts"
 import { activeIn, keepsCommit, productionRegions, servedIn, stableIn } from "../state/places.ts"
@@ -53,10 +54,13 @@ const canBeBuilt = ({ state }: Commit): boolean =>
   state.name === "waiting" && (state.policy.build.by !== "ci" || state.image !== undefined)
 
 export function startBuild(draft: Draft, commit: CommitId, because: string, bisects?: "bisects"): void {
-  const attempt = (draft.state.buildAttempts[commit] ?? 0) + 1
-  const job = `${buildsOf(draft.state.app, commit)}${attempt}`
-  const event = { type: "build-started", commit, job, attempt } as const
+  const event = nextBuild(draft.state, commit)
   draft.conclude(bisects ? { ...event, bisects: true } : event, because)
+}
+
+export function nextBuild(app: Application, commit: CommitId): Extract<Event, { type: "build-started" }> {
+  const attempt = (app.buildAttempts[commit] ?? 0) + 1
+  return { type: "build-started", commit, job: `${buildsOf(app.app, commit)}${attempt}`, attempt }
 }
 
 /** The beginning of the names of a commit's builds; their number follows. */

@@ -1,6 +1,6 @@
 import type { Draft } from "../evolve/draft.ts"
 import { latestServing } from "../instances/traffic.ts"
-import { commitOf, sameValues } from "../model/configuration.ts"
+import { buildOf, sameValues } from "../model/configuration.ts"
 import type { RolloutNumber } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
@@ -51,7 +51,7 @@ function rolloutToRestore(
   const successes = rollouts.filter((one) => one.region === region.name && one.phase.name === "succeeded")
   const served =
     successes.findLast(({ release }) => release === target.release) ??
-    successes.findLast(({ release }) => keepConfig && commitOf(release) === commitOf(target.release))
+    successes.findLast(({ release }) => keepConfig && buildOf(release) === buildOf(target.release))
   if (served) return served
   const firstRollout = ({ release }: Rollout): number => rollouts.findIndex((one) => one.release === release)
   // A region that has not reached the target yet gets it through its own gate and canary instead.
@@ -73,7 +73,7 @@ function withServingConfiguration(draft: Draft, region: Region, stored: Release,
   const sound = Object.values(state.releases).filter((release) => isSound(state, release))
   const existing = [selected, serving, stored, ...sound].find(
     ({ id, configuration }) =>
-      commitOf(id) === commitOf(stored.id) && sameValues(configuration, serving.configuration),
+      buildOf(id) === buildOf(stored.id) && sameValues(configuration, serving.configuration),
   )
   if (existing) return existing
   // A release can only be created with the current configuration.

@@ -1,5 +1,5 @@
 import { type Refusal, refuse } from "../evolve/draft.ts"
-import { commitOf } from "../model/configuration.ts"
+import { buildOf, commitOf } from "../model/configuration.ts"
 import { type ReleaseId, type RolloutNumber, shortCommit } from "../model/ids.ts"
 import type { Application, Quarantine, Region } from "../state/application.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
@@ -47,15 +47,20 @@ export function previousIn(app: Application, region: Region): Rollout | undefine
   )
 }
 
-/** `name`: `7be2d4e` or `7be2d4e.c3`. A bare commit prefers the release of that name to its reconfigurations. */
+/** `name`: such as `7be2d4e` or `7be2d4e.b2.c3`. The release of that name goes before its reconfigurations and rebuilds. */
 export function namedTarget(app: Application, name: string): Rollout | Refusal {
-  const [prefix = "", version] = name.toLowerCase().split(".")
+  const prefix = commitOf(name.toLowerCase())
+  const suffix = name.toLowerCase().slice(prefix.length)
+  const isExact = (id: ReleaseId): boolean => id === `${commitOf(id)}${suffix}`
   const isNamed = (id: ReleaseId): boolean =>
-    prefix.length >= 4 && id.startsWith(prefix) && (version === undefined || id.endsWith(`.${version}`))
+    prefix.length >= 4 && id.startsWith(prefix) && (suffix === "" || isExact(id) || isExact(buildOf(id)))
   const matches = retainedRollouts(app).filter(({ release }) => isNamed(release))
   if (new Set(matches.map(({ release }) => commitOf(release))).size > 1)
     return refuse("bad-request", `to: "${name}" matches several commits. ${availableTargets(app)}`)
-  const found = matches.find(({ release }) => !release.includes(".")) ?? matches[0]
+  const found =
+    matches.find(({ release }) => isExact(release)) ??
+    matches.find(({ release }) => isExact(buildOf(release))) ??
+    matches[0]
   if (found) return found
   const [id, block] = Object.entries(app.quarantine).find(([release]) => isNamed(release)) ?? []
   if (id !== undefined && block?.rollout !== undefined)

@@ -1,11 +1,5 @@
 import type { Draft } from "../evolve/draft.ts"
-import {
-  type Configuration,
-  changesBetween,
-  commitOf,
-  configuredRelease,
-  sameValues,
-} from "../model/configuration.ts"
+import { type Configuration, changesBetween, configuredRelease, sameValues } from "../model/configuration.ts"
 import type { Release } from "../state/application.ts"
 
 /** Makes a release the one that regions converge on, and that configuration changes apply to. */
@@ -23,7 +17,7 @@ export function withCurrentConfiguration(
   const { configuration, nextRelease } = draft.state
   if (sameValues(release.configuration, configuration)) return release
   const { version } = configuration
-  const id = configuredRelease(commitOf(release.id), version)
+  const id = configuredRelease(release.id, version)
   if (!draft.state.releases[id])
     draft.add(
       { type: "configuration-applied", version, release: { of: release.id, order: nextRelease } },

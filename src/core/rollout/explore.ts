@@ -4,7 +4,7 @@ import type { Draft } from "../evolve/draft.ts"
 import { describeExploration, showsNoChange } from "../exploration/describe.ts"
 import { explorationSpec, recordingTime } from "../exploration/spec.ts"
 import { isLeft } from "../instances/servers.ts"
-import { commitOf } from "../model/configuration.ts"
+import { buildOf, commitOf } from "../model/configuration.ts"
 import { formatDuration } from "../model/durations.ts"
 import type { ExplorationResult } from "../model/exploration.ts"
 import type { JobId } from "../model/ids.ts"
@@ -104,7 +104,7 @@ function advanceExploration(draft: Draft, rollout: Rollout, region: Region, expl
   if (known?.job && !known.result && state.rollouts[known.job.rollout]?.phase.name === "queued") {
     if (hurry !== undefined) return skip(hurry, known.baseline)
     // Production has been rolled back to this commit meanwhile, and the rollout may carry a rotated secret.
-    if (known.job.rollout === rollout.number && commitOf(baseline?.id ?? "") === commitOf(rollout.release))
+    if (known.job.rollout === rollout.number && buildOf(baseline?.id ?? "") === buildOf(rollout.release))
       return skip("production already serves this commit")
     const isLate = draft.at >= known.job.deadline
     return isLate && skip(`it did not finish within ${formatDuration(timeLimitOf(explore))}`, known.baseline)
@@ -112,7 +112,7 @@ function advanceExploration(draft: Draft, rollout: Rollout, region: Region, expl
   if (known?.result && (isAbout(known, baseline) || baseline?.id === rollout.release)) return true
   const server = rollout.policy.regions[0]?.servers.find((name) => !isLeft(state, name))
   if (!baseline) return skip("there is no previous release to compare it with")
-  if (commitOf(baseline.id) === commitOf(rollout.release)) return skip("only its configuration has changed")
+  if (buildOf(baseline.id) === buildOf(rollout.release)) return skip("only its configuration has changed")
   if (hurry !== undefined || server === undefined) return skip(hurry ?? "no server is available")
   if (blockerOf(draft, "build")) return false
   const job = {

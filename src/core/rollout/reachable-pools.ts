@@ -1,6 +1,6 @@
 import type { Draft } from "../evolve/draft.ts"
 import { isLeaving, targetWeights } from "../instances/traffic.ts"
-import { commitOf } from "../model/configuration.ts"
+import { buildOf, commitOf } from "../model/configuration.ts"
 import type { CommitId, RolloutNumber } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
@@ -79,5 +79,5 @@ function servesOldTabs(app: Application, rollout: Rollout, successor: Rollout): 
   const quarantine = app.quarantine[rollout.release]
   if (regionPolicy(rollout).holdRequests || (quarantine && receivedTraffic(app, quarantine))) return false
   // A configuration change causes no skew.
-  return commitOf(rollout.release) !== commitOf(successor.release)
+  return buildOf(rollout.release) !== buildOf(successor.release)
 }

@@ -52,6 +52,8 @@ export type Application = {
   readonly commits: readonly Commit[]
   /** Builds per commit; a failed one may be repeated. */
   readonly buildAttempts: Readonly<Record<CommitId, number>>
+  /** The latest rebuild of a live commit. */
+  readonly rebuild?: Rebuild | undefined
   /** Releases of the known commits and of the known rollouts. */
   readonly releases: Readonly<Record<ReleaseId, Release>>
   /** The configuration for the next release. */
@@ -235,8 +237,11 @@ export type CommitState =
       readonly image?: string | undefined
       /** It is only tried, to find a commit at fault. */
       readonly bisects?: true | undefined
+      /** The live release, if its commit is built again. However that ends, the commit is `built` afterwards. */
+      readonly rebuilds?: ReleaseId | undefined
     }
-  | { readonly name: "built" }
+  /** `origin`: why the server cannot repeat the build. */
+  | { readonly name: "built"; readonly origin?: "ci" | "former-folder" | undefined }
   | {
       readonly name: "failed"
       readonly policy: Policy
@@ -248,6 +253,13 @@ export type CommitState =
   /** Its immunity.yaml is not valid; the running release stays. */
   | ({ readonly name: "refused" } & Rejection)
   | { readonly name: "superseded"; readonly policy: Policy; readonly by: CommitId }
+
+/** `identical`: it has produced the live artifact, so there is no new release. */
+export type Rebuild = { readonly commit: CommitId; readonly job: JobId } & (
+  | { readonly state: "building" | "identical" }
+  | { readonly state: "built"; readonly release: ReleaseId }
+  | { readonly state: "failed"; readonly because: string }
+)
 
 /** `message`: its message asks for that. `other-history`: it is from a new source that lacks the live commit. */
 export type SkipCause = "message" | "other-history"
@@ -286,6 +298,7 @@ export type Release = {
   /** Users who changed the configuration since the build; they count as authors. */
   readonly configuredBy: readonly string[]
   readonly bytes: number
+  /** When its commit was first built, which orders the migrations of commits. */
   readonly builtAt: Instant
   /** The version of Node that it runs on. Absent: its image's, or for older builds Immunity's own. */
   readonly node?: string | undefined

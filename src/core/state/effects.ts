@@ -111,6 +111,10 @@ export type JobSpec = {
       readonly target?: string | undefined
       /** Goes first in its server's queue. */
       readonly hotfix?: boolean | undefined
+      /** Pull the base images again, and reuse neither layers nor packages. */
+      readonly fresh?: boolean | undefined
+      /** The application's latest rebuild. Layers that were cached before it would undo its updates. */
+      readonly cacheSince?: JobId | undefined
       /** See `BuildPolicy.static`. */
       readonly static?: string | undefined
     })

@@ -148,6 +148,8 @@ export type Event =
       readonly job: JobId
       readonly attempt: number
       readonly bisects?: true
+      /** The live release, if its commit is built again. */
+      readonly rebuilds?: ReleaseId
     }
   | {
       readonly type: "build-succeeded"

@@ -59,6 +59,7 @@ export type Command =
       readonly reason: string
       readonly hotfix?: boolean
       readonly skipChecks?: boolean
+      readonly rebuild?: boolean
     }
   /** Releases a commit with the image that CI built from it. */
   | {
@@ -279,7 +280,14 @@ export type Fact =
 
 export type JobOutcome =
   /** `node`: the version of Node that the artifact was built for, where the server provides it. */
-  | { readonly kind: "built"; readonly digest: Digest; readonly bytes: number; readonly node?: string }
+  /** `fresh` confirms that option of the job, which an older agent ignores. */
+  | {
+      readonly kind: "built"
+      readonly digest: Digest
+      readonly bytes: number
+      readonly node?: string
+      readonly fresh?: true
+    }
   | { readonly kind: "passed" }
   | ({ readonly kind: "explored" } & ExplorationSummary)
   | ({ readonly kind: "tried" } & MigrationSummary)

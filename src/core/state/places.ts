@@ -1,4 +1,4 @@
-import { commitOf } from "../model/configuration.ts"
+import { buildOf, commitOf } from "../model/configuration.ts"
 import type { CommitId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { RegionPolicy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
@@ -67,11 +67,11 @@ export const stableIn = ({ rollouts }: Application, { stable }: Region): Rollout
 export const servedIn = (app: Application, region: Region): Release | undefined =>
   app.releases[stableIn(app, region)?.release ?? ""]
 
-/** Whether its region already serves its commit, so that it changes only the configuration. */
+/** Whether its region already serves this build of its commit, so that it changes only the configuration. */
 export const keepsCommit = (
   { rollouts }: Application,
   { release, from = 0 }: Pick<Rollout, "release" | "from">,
-): boolean => commitOf(rollouts[from]?.release ?? "") === commitOf(release)
+): boolean => buildOf(rollouts[from]?.release ?? "") === buildOf(release)
 
 export const activeIn = ({ rollouts }: Application, { active }: Region): Rollout | undefined =>
   active === undefined ? undefined : rollouts[active]

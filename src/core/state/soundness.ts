@@ -1,4 +1,4 @@
-import { commitOf } from "../model/configuration.ts"
+import { buildOf, builtRelease, commitOf } from "../model/configuration.ts"
 import type { CommitId, ReleaseId } from "../model/ids.ts"
 import type { Application, Commit, Quarantine, Release } from "./application.ts"
 import { newestRelease } from "./newest-release.ts"
@@ -10,8 +10,8 @@ export const isSound = (app: Application, release: Release): boolean =>
   !release.withdrawn && !release.reverted && blockOf(app, release) === undefined
 
 /**
- * A release is quarantined if it failed, or its commit failed on live traffic with another configuration. A
- * commit that is live in production is not the cause.
+ * A release is quarantined if it failed, or its build failed on live traffic with another configuration. A
+ * build that is live in production is not the cause.
  */
 export function blockOf(app: Application, { id }: Pick<Release, "id">): Quarantine | undefined {
   const own = app.quarantine[id]
@@ -21,9 +21,9 @@ export function blockOf(app: Application, { id }: Pick<Release, "id">): Quaranti
     .find((block) => block && receivedTraffic(app, block))
 }
 
-/** The blocked releases that another configuration made of the same commit. */
+/** The blocked releases that another configuration made of the same build. */
 export const blockedTwins = (app: Application, id: ReleaseId): readonly ReleaseId[] =>
-  Object.keys(app.quarantine).filter((other) => other !== id && commitOf(other) === commitOf(id))
+  Object.keys(app.quarantine).filter((other) => other !== id && buildOf(other) === buildOf(id))
 
 export const receivedTraffic = (app: Application, { rollout }: Quarantine): boolean =>
   rollout === undefined || app.rollouts[rollout]?.hadTraffic !== false
@@ -31,7 +31,7 @@ export const receivedTraffic = (app: Application, { rollout }: Quarantine): bool
 const servesProduction = (app: Application, id: ReleaseId): boolean =>
   app.regions.some(({ policy, stable }) => {
     const release = stable === undefined ? undefined : app.rollouts[stable]?.release
-    return policy.production && release !== undefined && commitOf(release) === commitOf(id)
+    return policy.production && release !== undefined && buildOf(release) === buildOf(id)
   })
 
 /**
@@ -91,9 +91,13 @@ export const newestCommit = ({ commits }: Pick<Application, "commits">) =>
 export const newestUnskipped = ({ commits }: Pick<Application, "commits">): Commit | undefined =>
   commits.findLast(({ withdrawn, state }) => !withdrawn && state.name !== "skipped")
 
-/** The newest release of a commit. */
-export const releaseOf = (app: Application, commit: CommitId): Release | undefined =>
-  newestRelease(app, ({ id }) => commitOf(id) === commit)
+/** The newest release of a commit. A rebuild that has failed does not speak against the build that it was to replace. */
+export function releaseOf(app: Application, commit: CommitId): Release | undefined {
+  const newest = newestRelease(app, ({ id }) => commitOf(id) === commit)
+  if (!newest || buildOf(newest.id) === builtRelease(commit) || !blockOf(app, newest)) return newest
+  const isGood = (one: Release): boolean => commitOf(one.id) === commit && !blockOf(app, one)
+  return newestRelease(app, isGood) ?? newest
+}
 
 /** Whether an operator named this very commit as a hotfix, or closed the releases before it. */
 export const isHotfix = ({ closures = [] }: Application, commit: CommitId): boolean =>

@@ -1,6 +1,6 @@
 import { isProblem, ofKind } from "../conditions/condition.ts"
 import { knownHooks } from "../hooks/hooks.ts"
-import { changedKeys, changesBetween, commitOf } from "../model/configuration.ts"
+import { buildOf, changedKeys, changesBetween, commitOf } from "../model/configuration.ts"
 import { formatDuration } from "../model/durations.ts"
 import { type RolloutNumber, shortCommit } from "../model/ids.ts"
 import {
@@ -8,9 +8,10 @@ import {
   type Commit,
   configPathOf,
   type Quarantine,
+  type Region,
   type Release,
 } from "../state/application.ts"
-import { productionRegions, stableIn } from "../state/places.ts"
+import { liveCommits, productionRegions, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import {
   awaitsFirstFile,
@@ -27,18 +28,20 @@ export const unaffected = "Running instances are unaffected."
 export function building({ app, at, conditions }: Situation): Description | undefined {
   const commit = app.commits.find(({ state }) => state.name === "building")
   if (commit?.state.name !== "building") return undefined
-  const { job, since } = commit.state
+  const { job, since, rebuilds } = commit.state
   const name = `${shortCommit(commit.id)} "${commit.subject.slice(0, 60)}"`
   const elapsed = `${formatDuration(at - since)} so far`
   const queued = ofKind(conditions, "job-queued").find((condition) => condition.job === job)
   if (queued)
     return {
       sentence: `${name} is waiting to be built (${elapsed}): ${queued.message}; ${inProduction(app)}.`,
-      hint: `To build it first: immunity deploy ${app.app} ${shortCommit(commit.id)} --hotfix --reason WHY`,
+      ...(rebuilds === undefined && {
+        hint: `To build it first: immunity deploy ${app.app} ${shortCommit(commit.id)} --hotfix --reason WHY`,
+      }),
       explains: queued,
     }
   return {
-    sentence: `${name} is being built (${elapsed}); ${inProduction(app)}.`,
+    sentence: `${name} is being ${rebuilds === undefined ? "built" : "rebuilt"} (${elapsed}); ${inProduction(app)}.`,
     hint: `Build log: immunity logs ${job}`,
   }
 }
@@ -102,6 +105,13 @@ export function refused({ app }: Situation): Description | undefined {
 
 export function buildFailed({ app }: Situation): Description | undefined {
   const commit = newestUnskipped(app)
+  const { rebuild } = app
+  if (rebuild?.state === "failed" && rebuild.commit === commit?.id && liveCommits(app).includes(commit.id))
+    return notDeployed(
+      app,
+      `the rebuild of ${titleOf(commit)} failed: ${shortened(rebuild.because, 300)}`,
+      `${unaffected} Find the cause with \`immunity logs ${rebuild.job}\`, then push a fix or run: immunity deploy ${app.app} --rebuild`,
+    )
   if (commit?.state.name !== "failed") return undefined
   const { configuration = app.configuration.version, policy, job } = commit.state
   if (configuration < app.configuration.version && policy.build.config?.length)
@@ -132,19 +142,37 @@ export function inconclusive({ app }: Situation): Description | undefined {
 export function quarantined(situation: Situation): Description | undefined {
   const { app } = situation
   const commit = newestUnskipped(app)
-  const release = commit && releaseOf(app, commit.id)
+  const rebuilt = commit && failedRebuildOf(app, commit)
+  const release = rebuilt ?? (commit && releaseOf(app, commit.id))
   const quarantine = release && blockOf(app, release)
   if (!commit || !release || !quarantine) return undefined
   if (productionRegions(app).some((region) => stableIn(app, region)?.release === release.id)) return undefined
   // A reverted setting is reported on its own, and is not the fault of a commit that still serves.
   if (release.reverted && commitOf(configurationBase(app)?.id ?? "") === commit.id) return undefined
   const [cause, fix] = describeQuarantine(situation, release, quarantine)
+  const name = rebuilt ? `the rebuild ${shortCommit(rebuilt.id)}` : nameOf(commit)
+  const again = rebuilt ? ` To rebuild once more, run: immunity deploy ${app.app} --rebuild` : ""
   // Locks and rollouts already say which release failed, so it needs no reminder.
   return {
-    ...notDeployed(app, `${nameOf(commit)} is quarantined: ${cause}`, `${unaffected} ${fix}`),
+    ...notDeployed(app, `${name} is quarantined: ${cause}`, `${unaffected} ${fix}${again}`),
     reminder: undefined,
     rollout: quarantine.rollout,
   }
+}
+
+/** The latest rebuild of a commit, if it is quarantined while another build of that commit is live. */
+function failedRebuildOf(app: Application, { id }: Commit): Release | undefined {
+  const { rebuild } = app
+  const release =
+    rebuild?.state === "built" && rebuild.commit === id ? app.releases[rebuild.release] : undefined
+  const isReplaced = (region: Region): boolean =>
+    buildOf(stableIn(app, region)?.release ?? "") !== release?.id
+  return release &&
+    app.quarantine[release.id] &&
+    liveCommits(app).includes(id) &&
+    productionRegions(app).every(isReplaced)
+    ? release
+    : undefined
 }
 
 /** After a change of the configuration, the recorded cause may no longer be true. */

@@ -1,4 +1,4 @@
-import { commitOf } from "../model/configuration.ts"
+import { buildOf } from "../model/configuration.ts"
 import type { Instant } from "../model/time.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import type { Application } from "../state/application.ts"
@@ -20,7 +20,7 @@ export function rollbackAdvice(
   const { number, phase, release, from = 0 } = rollout
   const isAccepted = (command: Command): boolean => acceptable(app, [command], at).length > 0
   const obstacle = phase.name === "succeeded" ? obstacleToReturn(app, "after-rollout", rollout) : undefined
-  const hasNewCode = commitOf(app.rollouts[from]?.release ?? release) !== commitOf(release)
+  const hasNewCode = buildOf(app.rollouts[from]?.release ?? release) !== buildOf(release)
   if (
     obstacle?.kind === "secret" &&
     hasNewCode &&

@@ -1,6 +1,7 @@
 import { randomInt } from "node:crypto"
 import { Type } from "typebox"
 import { Value } from "typebox/value"
+import { releaseSuffixPattern } from "../../core/model/configuration.ts"
 import { firstVictimScore } from "../../lib/first-victim.ts"
 import { type ContainerSpec, containerUid } from "../../ports/containers.ts"
 import { SessionFields } from "../../ports/session-schemas.ts"
@@ -75,8 +76,7 @@ const SpecSchema = Type.Object(
       {
         app: name(40),
         region: name(60),
-        // A commit, and the version of its configuration where it has one.
-        release: Type.String({ pattern: "^[0-9a-f]{7,64}(\\.c[1-9][0-9]{0,8})?$" }),
+        release: Type.String({ pattern: `^[0-9a-f]{7,64}${releaseSuffixPattern}$` }),
         instance: name(151),
         epoch: Type.Integer({ minimum: 0 }),
       },

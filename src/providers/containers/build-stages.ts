@@ -38,6 +38,17 @@ export function portableDockerfile(
   return { text: lines.join("\n"), target: target === undefined ? undefined : stages[last]?.name }
 }
 
+/** Declares an argument before the first `RUN` of each stage, so that only layers with the same key are reused. */
+export function withCacheKey(text: string, key: string): string {
+  const firstRuns = stagesOf(parseDockerfile(text)).map(
+    ({ instructions }) => instructions.find(({ keyword }) => keyword === "RUN")?.line,
+  )
+  return text
+    .split("\n")
+    .map((line, i) => (firstRuns.includes(i + 1) ? `ARG IMMUNITY_REBUILD=${key}\n${line}` : line))
+    .join("\n")
+}
+
 function missingStage(file: string, target: string, stages: readonly Stage[]): string {
   const names = stages.flatMap(({ name }) => name ?? [])
   const fix = names.length > 0 ? `use one of ${names.join(", ")}` : "remove build.target"

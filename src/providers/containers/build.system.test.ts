@@ -188,6 +188,18 @@ FROM unused`
       },
     )
 
+    it("keeps a pinned base image in a fresh build, and refuses one that no registry has", async () => {
+      let log = ""
+      await build("", {}, { fresh: true }, (chunk) => {
+        log += Buffer.from(chunk).toString()
+      })
+      expect(log).toContain("is pinned by its digest")
+      engine.command("tag", engine.base.slice(7), "only-here")
+      await expect(build("", { Dockerfile: "FROM only-here\n" }, { fresh: true })).rejects.toThrow(
+        "only-here exists only on this server",
+      )
+    })
+
     it("downloads nothing without a network", async () => {
       let requests = 0
       const server = createServer((_, response) => response.end(String(++requests)))

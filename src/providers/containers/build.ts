@@ -10,12 +10,12 @@ import { maySaveMemory } from "../../lib/small-server.ts"
 import type { BuildVariables } from "../../ports/builder.ts"
 import type { ImageSpec } from "../../ports/containers.ts"
 import { BuildLine, digestOf, InspectedImage, isImageReference, read } from "./api-schemas.ts"
-import { explainFailure, pullBaseImages } from "./base-images.ts"
+import { explainFailure, pullBaseImages, refreshBaseImages } from "./base-images.ts"
 import { contextPaths, packContext } from "./build-context.ts"
 import { buildFeatures } from "./build-features.ts"
 import { checkIsolation, type LocalImage } from "./build-isolation.ts"
 import { withBuildVariables } from "./build-secrets.ts"
-import { portableDockerfile, stepsIn } from "./build-stages.ts"
+import { portableDockerfile, stepsIn, withCacheKey } from "./build-stages.ts"
 import { needsBuildKit, traceReader, withBuiltInSyntax } from "./buildkit.ts"
 import { EngineApi } from "./engine-api.ts"
 import { EngineRefused, open } from "./wire.ts"
@@ -51,9 +51,16 @@ export async function buildImage(
     )
   // BuildKit ignores the limits on memory and CPU, so it builds only what the classic builder cannot.
   const isBuildKit = features.hasBuildKit && instructions.some(needsBuildKit)
-  const sent = isBuildKit ? withBuiltInSyntax(text) : text
+  // Of several cached layers, Docker takes the newest, and Podman any.
+  const cacheKey = features.isPodman ? spec.cacheSince : undefined
+  const sent = isBuildKit
+    ? withBuiltInSyntax(text)
+    : cacheKey === undefined
+      ? text
+      : withCacheKey(text, cacheKey)
   if (sent !== written) await writeFile(join(context, dockerfile), sent)
   const missing = new Set<string>()
+  const present = new Map<string, LocalImage>()
   const check = (): Promise<void> =>
     checkIsolation(instructions, {
       file: dockerfile,
@@ -61,13 +68,15 @@ export async function buildImage(
       args,
       async findImage(reference) {
         const found = await findImage(api, reference, signal)
-        if (!found && isImageReference(reference)) missing.add(reference)
+        if (found) present.set(reference, found)
+        else if (isImageReference(reference)) missing.add(reference)
         return found
       },
     })
   await check()
+  if (spec.fresh) await refreshBaseImages(socket, present, spec, log, signal)
   const failures = await pullBaseImages(socket, missing, { ...spec, isBuildKit }, signal)
-  if (missing.size > 0) await check()
+  if (missing.size > 0 || spec.fresh) await check()
   const paths = await contextPaths(context, dockerfile, features.isPodman)
   const epoch = fixedEpochOf(spec)
   const image = await withBuildVariables(spec, instructions, features, (parameters, secretFiles) => {
@@ -79,6 +88,7 @@ export async function buildImage(
         ...query(epoch),
         ...(spec.priority === "low" && lowPriority),
         ...(network === "none" && features.withoutNetwork),
+        ...(spec.fresh && { nocache: "true" }),
         ...(isBuildKit && { version: "2" }),
         dockerfile,
         ...(target !== undefined && { target }),

@@ -291,16 +291,22 @@ export const applicationCommands = {
         skipChecks: Type.Optional(
           Type.Boolean({ description: "do not wait for the required checks; requires the role administer" }),
         ),
+        rebuild: Type.Optional(
+          Type.Boolean({
+            description: "build the live commit again, on freshly pulled base images and without caches",
+          }),
+        ),
       },
       strict,
     ),
     response: Done,
-    toCommand: (_, { commit, reason = "", hotfix = false, skipChecks }) => ({
+    toCommand: (_, { commit, reason = "", hotfix = false, skipChecks, rebuild }) => ({
       type: "deploy",
       commit,
       reason,
       hotfix,
       ...(skipChecks && { skipChecks }),
+      ...(rebuild && { rebuild }),
     }),
     cli: {
       usage: "deploy <app> [commit]",

@@ -22,7 +22,7 @@ export const operationCommands = {
         reason,
         to: Type.Optional(
           Type.String({
-            pattern: "^[0-9a-fA-F]{4,64}(\\.c[0-9]{1,9})?$",
+            pattern: "^[0-9a-fA-F]{4,64}(\\.b[0-9]{1,9})?(\\.c[0-9]{1,9})?$",
             title: "release",
             description: "a release such as 7be2d4e or 7be2d4e.c3; by default, the previous one",
           }),

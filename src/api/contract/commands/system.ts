@@ -30,7 +30,7 @@ export const systemCommands = {
           Type.Object(
             {
               instance: Type.String({ minLength: 1, maxLength: 200 }),
-              release: Type.String({ pattern: "^[0-9a-f]{7,64}(\\.c[0-9]+)?$" }),
+              release: Type.String({ pattern: "^[0-9a-f]{7,64}(\\.b[0-9]+)?(\\.c[0-9]+)?$" }),
               metric: Type.String({ minLength: 1, maxLength: 100 }),
               time: Type.Optional(Type.Union([Type.String({ maxLength: 40 }), Type.Number()])),
               value: Type.Optional(Type.Number()),

@@ -111,6 +111,16 @@ export const AppView = Type.Object({
   pipeline: Type.Array(PipelineRegionView),
   regions: Type.Array(RegionView),
   commits: Type.Array(CommitView),
+  /** The latest rebuild. `state`: building, built as `release`, identical to the live release, or failed `because`. */
+  rebuild: maybe(
+    Type.Object({
+      commit: Type.String(),
+      job: Type.String(),
+      state: Type.String(),
+      release: maybe(Type.String()),
+      because: maybe(Type.String()),
+    }),
+  ),
   rollouts: Type.Array(RolloutSummary),
   quarantined: Type.Array(Type.Object({ commit: Type.String(), because: Type.String() })),
   problems: Type.Array(

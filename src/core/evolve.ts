@@ -220,7 +220,10 @@ function happened(app: Application, recorded: Recorded): Application {
     case "release-selected":
       return selected(app, event)
     case "restore-requested":
-      return inRegion(app, event.region, (region) => ({ ...region, restore: event.restore }))
+      return inRegion(rollbackCounted(app, event, at), event.region, (region) => ({
+        ...region,
+        restore: event.restore,
+      }))
     case "schedule-assigned":
     case "schedule-removed":
     case "schedule-ran":
@@ -493,10 +496,7 @@ function abortStarted(
 ): Application {
   const rollout = app.rollouts[event.rollout]
   if (!rollout) return app
-  const counted = event.automatic
-    ? { ...app, automaticRollbacks: [...app.automaticRollbacks, at].slice(-50) }
-    : app
-  return inRegion(counted, rollout.region, (region) => {
+  return inRegion(rollbackCounted(app, event, at), rollout.region, (region) => {
     if (region.stable !== event.rollout) return region
     const { restore: _, ...rest } = region
     // Pools that a rollback skips are newer than its target.
@@ -504,6 +504,13 @@ function abortStarted(
     return { ...rest, stable: event.to, kept, active: event.rollout }
   })
 }
+
+const rollbackCounted = (
+  app: Application,
+  { automatic }: { readonly automatic?: boolean },
+  at: Instant,
+): Application =>
+  automatic ? { ...app, automaticRollbacks: [...app.automaticRollbacks, at].slice(-50) } : app
 
 function succeeded(app: Application, number: RolloutNumber): Application {
   const rollout = app.rollouts[number]

@@ -30,6 +30,7 @@ import { activeIn } from "./state/places.ts"
 import { type Rollout, regionPolicy } from "./state/rollout.ts"
 import { blockOf } from "./state/soundness.ts"
 import { limitSuspicions } from "./watch/follow-watch.ts"
+import { watchCrashes } from "./watch/recurring-crashes.ts"
 
 /** More rounds than any real state needs; past this, a loop between rules is reported as an error. */
 const enoughRounds = 200
@@ -47,6 +48,7 @@ const regionRules: readonly RegionRule[] = [
   beginRestore,
   restoreWhileStopped,
   limitSuspicions,
+  watchCrashes,
   ...[gates, followMaintenance, followOutage, watchWorkers, cancelBlockedRecreate, progress].map(onActive),
   endCostlyPools,
   expireKeptPools,

@@ -2,6 +2,7 @@ import { autonomyOf } from "../decision/autonomy.ts"
 import { actionFor } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import type { DecisionTable } from "../model/policy.ts"
+import { hasCrashedRepeatedly } from "../releases/usual-crashes.ts"
 import { errorVerdict, escapeFailingBaseline } from "../rollout/failing-baseline.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
 import { isOverruled, overruledRules } from "../rollout/overruled.ts"
@@ -107,7 +108,7 @@ function describeFailingInstances(
 ): string | undefined {
   const baselineCrash = draft.rollout(rollout.from ?? 0)?.restarts?.[web]
   const crashesAlone = !baselineCrash || draft.at - baselineCrash.at >= stableAfter
-  if (rollout.crashes >= 2 && crashesAlone)
+  if (rollout.crashes >= 2 && crashesAlone && hasCrashedRepeatedly(draft.state, rollout))
     return `its instances crashed ${rollout.crashes} times${rollout.crashed === undefined ? "" : `: ${rollout.crashed}`}`
   const instances = Object.values(draft.region(rollout.region)?.instances ?? {}).filter(
     ({ retired, process }) => !retired && process === undefined,

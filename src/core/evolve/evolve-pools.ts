@@ -7,6 +7,7 @@ import { ofType, typeOf, web } from "../state/process-types.ts"
 import { withFailedReplacement, withReplacement } from "../state/replacements.ts"
 import { stableAfter } from "../state/restarts.ts"
 import { regionPolicy } from "../state/rollout.ts"
+import { withCrashRecorded } from "./evolve-crashes.ts"
 import { inInstance, inPool, inRegion } from "./update.ts"
 
 export function crashed(
@@ -22,7 +23,7 @@ export function crashed(
           state: "ended",
           retired: instance.retired ?? { at, because: `${event.lost ? "lost" : "crashed"}: ${because}` },
         }
-      : { ...instance, restarts: event.restarts },
+      : { ...instance, restarts: event.restarts, restartedAt: at },
   )
   const region = app.regions.find(({ name }) => name === event.region)
   const instance = region?.instances[event.instance]
@@ -32,7 +33,7 @@ export function crashed(
   const type = typeOf(instance)
   // Many workers exit on purpose after a number of jobs, and expect to be restarted.
   if (type !== web && code === 0 && instance.state === "ready") return ended
-  return inPool(ended, instance.pool, (rollout) => {
+  return inPool(withCrashRecorded(ended, region, instance, event.exit, at), instance.pool, (rollout) => {
     const before = ofType(rollout.restarts, type)
     // Dependencies are often down during maintenance.
     const counts = !(region.maintenance && rollout.hadTraffic)
@@ -61,6 +62,7 @@ export function becameReady(
     state: "ready",
     address: event.address,
     readyAt: instance.readyAt ?? at,
+    ...(instance.restartedAt !== undefined && { restartedAt: at }),
   }))
   const instance = app.regions.find(({ name }) => name === event.region)?.instances[event.instance]
   if (instance?.state !== "starting") return ready

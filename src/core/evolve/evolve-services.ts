@@ -5,6 +5,7 @@ import { unreachable } from "../model/unreachable.ts"
 import type { Application } from "../state/application.ts"
 import { serviceIn } from "../state/service-usage.ts"
 import type { RegionService, ServiceEvent } from "../state/services.ts"
+import { withServiceFailure } from "./evolve-crashes.ts"
 
 export function evolveServices(app: Application, event: ServiceEvent, at: Instant): Application {
   const { services = [] } = app
@@ -12,7 +13,7 @@ export function evolveServices(app: Application, event: ServiceEvent, at: Instan
   const next = evolveService(known, event, at)
   if (!next) return app
   return {
-    ...app,
+    ...withServiceFailure(app, event, at),
     services: known ? services.map((one) => (one === known ? next : one)) : [...services, next],
   }
 }

@@ -30,6 +30,9 @@ export type Period = {
 
 export const resourceNames = ["memory", "files", "connections"] as const
 
+/** The entry of `accept` for a release whose processes are meant to exit with an error. */
+export const crashesEntry = "crashes"
+
 export type Resource = (typeof resourceNames)[number]
 
 /**

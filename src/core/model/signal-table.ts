@@ -142,5 +142,10 @@ export const historySignal = {
       severity: "failure",
       finds: "`memory`, `files` or `connections` keep growing far beyond the previous release's peak",
     },
+    crashes: {
+      path: "crashes",
+      severity: "failure",
+      finds: "A process keeps crashing after the rollout, far more often than in earlier releases",
+    },
   },
 } as const satisfies Omit<SignalDefinition, "source" | "alphaShare">

@@ -17,7 +17,12 @@ export type Symptom = { readonly because: string; readonly since: Instant } & (
   | RateSymptom
   /** The previous release's record is the evidence: an experiment would only show that idle instances do not leak. */
   | { readonly kind: "leak"; readonly process: string; readonly resource: Resource }
+  /** The record of earlier releases is the evidence here too, because crashes need no users. */
+  | { readonly kind: "crashes"; readonly process: string }
 )
+
+/** Whether the symptom is a rate, which an experiment can measure. */
+export const isRate = (symptom: Symptom): symptom is Extract<Symptom, RateSymptom> => "rate" in symptom
 
 type RateSymptom = Indicator & {
   readonly rate: number

@@ -304,6 +304,50 @@ export const thresholdTable = {
       "A nightly job fails only once a day.",
     ),
   },
+  crashes: {
+    rounds: threshold(
+      3,
+      "count",
+      "Rounds of crashes from which they recur",
+      "Two incidents in a row happen to good releases.",
+    ),
+    interval: threshold(
+      minutes(12),
+      "time",
+      "Average time between rounds up to which a clean record is enough, however short",
+      "No application has always worked like that.",
+    ),
+    rare: threshold(
+      minutes(12 * 60),
+      "time",
+      "Observed time for each earlier round in a record that counts as clean",
+      "Every server has an incident now and then.",
+    ),
+    record: threshold(
+      minutes(24 * 60),
+      "time",
+      "Time before the rollout from which the record is taken",
+      "It includes the busiest hours and the nightly jobs.",
+    ),
+    evidence: threshold(
+      10_000,
+      "to 1",
+      "Evidence that other crashes are more frequent than the record",
+      "The test is repeated after every round.",
+    ),
+    factor: threshold(
+      4,
+      "times",
+      "Their smallest rate, compared with the record",
+      "Crashes follow the traffic, whose peak is several times its average.",
+    ),
+    coincidence: threshold(
+      30_000,
+      "time",
+      "Time around a crash in which the failure of a service, or a crash of the previous release, explains it",
+      "Each of them notices an outage at its next query or check.",
+    ),
+  },
   silence: {
     perRequest: threshold(
       2_000,

@@ -1,5 +1,5 @@
 import type { Change } from "../model/finding.ts"
-import { resourceNames } from "../model/history.ts"
+import { crashesEntry, resourceNames } from "../model/history.ts"
 import { queuedCheckEntries } from "../model/queued-checks.ts"
 import type { Rule } from "../model/rule.ts"
 import { signalNames, signalTable } from "../model/signal-table.ts"
@@ -102,7 +102,7 @@ const namesOf = (isPerEndpoint: boolean): readonly string[] => [
     ...rules.flatMap((rule) =>
       (rule.isPerEndpoint ?? false) === isPerEndpoint ? rule.path.replace(/^header .*/, "header NAME") : [],
     ),
-    ...(isPerEndpoint ? [] : resourceNames),
+    ...(isPerEndpoint ? [] : [...resourceNames, crashesEntry]),
   ]),
 ]
 

@@ -66,14 +66,42 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
     },
     why.because,
   )
+  quarantine(draft, rollout, why)
+  if (!met) return lockIfMigrated(draft, rollout, why)
+  lock(draft, rollout, "rollback", why)
+  for (const other of others) rollBackOther(draft, other, `${rollout.region}: ${why.because}`, why.automatic)
+}
+
+/** Rolls back a live release whose predecessor no longer runs. It serves until that one has started from its artifact. */
+export function rollBackByRestore(draft: Draft, rollout: Rollout, why: Retreat): void {
+  const region = draft.region(rollout.region)
+  const previous = region && previousIn(draft.state, region)
+  if (!previous) return
+  const others = otherRegions(draft, rollout, why)
+  const restore = { release: previous.release, origin: originOf(previous), reason: why.because }
+  draft.add({ type: "restore-requested", region: rollout.region, restore, automatic: true }, why.because)
+  quarantine(draft, rollout, why)
+  lock(draft, rollout, "rollback", why)
+  for (const other of others) rollBackOther(draft, other, `${rollout.region}: ${why.because}`, why.automatic)
+}
+
+/** Why Immunity may not start a live release's predecessor again by itself. */
+export function obstacleToRestore({ state, at }: Draft, rollout: Rollout): string | undefined {
+  const region = state.regions.find(({ name }) => name === rollout.region)
+  const previous = region && previousIn(state, region)
+  if (!region || !previous) return "no earlier release is retained"
+  return (
+    obstacleToReturn(state, "after-rollout", rollout, previous)?.because ??
+    (dataBarrier(state, previous.release, [region], at, "unjudged") && "its changes are irreversible")
+  )
+}
+
+function quarantine(draft: Draft, rollout: Rollout, why: Retreat): void {
   draft.conclude(
     { type: "quarantined", release: rollout.release, rollout: rollout.number, because: why.because },
     "a failed release is not redeployed automatically",
   )
   revertConfiguration(draft, rollout, why.automatic)
-  if (!met) return lockIfMigrated(draft, rollout, why)
-  lock(draft, rollout, "rollback", why)
-  for (const other of others) rollBackOther(draft, other, `${rollout.region}: ${why.because}`, why.automatic)
 }
 
 /** The release that keeps serving may not work with the data that an irreversible migration has left. */

@@ -389,6 +389,8 @@ export type Instance = {
   readonly group?: GroupId | undefined
   /** How often its platform has restarted it in place. */
   readonly restarts?: number | undefined
+  /** The latest of these restarts, or when it became healthy after that. */
+  readonly restartedAt?: Instant | undefined
   /** The step of the schedule for which it was started; it gets traffic from that step on. */
   readonly step: number
   readonly requestedAt: Instant

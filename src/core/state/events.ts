@@ -178,7 +178,13 @@ export type Event =
   /** The release now ranks above all others, until the next build or configuration change. */
   | { readonly type: "release-selected"; readonly release: ReleaseId; readonly order: number }
   /** Without `restore`, the region already serves the requested release. */
-  | { readonly type: "restore-requested"; readonly region: RegionName; readonly restore?: Restore }
+  | {
+      readonly type: "restore-requested"
+      readonly region: RegionName
+      readonly restore?: Restore
+      /** It counts towards the budget of automatic rollbacks. */
+      readonly automatic?: true
+    }
   | {
       readonly type: "scaled"
       readonly region: RegionName

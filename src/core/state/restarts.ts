@@ -1,10 +1,13 @@
 import type { Duration, Instant } from "../model/time.ts"
+import { noCrashes } from "./crashes.ts"
 import { ofType, sizeOf } from "./process-types.ts"
 import type { Restarts, Rollout } from "./rollout.ts"
 
 /** A crash after this much time resets the backoff. */
 export const stableAfter: Duration = 60_000
 const longestDelay: Duration = 60_000
+/** With the backoff, three crashes take this long once a loop has lasted for half a minute. */
+const briefIncident: Duration = 20_000
 
 /** When crashed instances are replaced: immediately the first time, then after 1s, 2s, 4s and so on. */
 export function restartAt(rollout: Rollout, type: string): Instant | undefined {
@@ -26,11 +29,14 @@ export function isBackingOff(rollout: Rollout, type: string, now: Instant): bool
 export const cannotStart = (rollout: Rollout, type: string): boolean =>
   (ofType(rollout.restarts, type)?.failedStarts ?? 0) >= Math.max(1, sizeOf(rollout, type))
 
-/** A background process whose instances have crashed more than twice each. */
+/** A background process whose instances have crashed more than twice each, and not only in one brief incident. */
 export function crashingWorker(rollout: Rollout): (Restarts & { readonly type: string }) | undefined {
   for (const { name: type } of rollout.policy.processes ?? []) {
     const [restarts, size] = [ofType(rollout.restarts, type), sizeOf(rollout, type)]
-    if (restarts && size > 0 && restarts.total > 2 * size) return { ...restarts, type }
+    const { recent, hasWorked } = ofType(rollout.crashRecords, type) ?? noCrashes
+    const [first = 0, , third] = recent
+    const isLasting = third !== undefined && (!hasWorked || third - first >= briefIncident)
+    if (restarts && size > 0 && restarts.total > 2 * size && isLasting) return { ...restarts, type }
   }
   return undefined
 }

@@ -5,6 +5,7 @@ import type { Migrations } from "../model/migrations.ts"
 import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
+import type { CrashRecord } from "./crashes.ts"
 import type { Pause } from "./migration-trial.ts"
 import type { Overruled } from "./overruled.ts"
 import type { QueuedCheckResults, QueueHalt } from "./queued-checks.ts"
@@ -110,6 +111,8 @@ type Pool = {
   readonly crashed?: string | undefined
   /** By process type. */
   readonly restarts?: Readonly<Record<string, Restarts>> | undefined
+  /** By process type. */
+  readonly crashRecords?: Readonly<Record<string, CrashRecord>> | undefined
   readonly replacements?: Replacements | undefined
   /** An operator let it continue although its workers keep crashing. */
   readonly workersWaived?: true | undefined

@@ -16,6 +16,7 @@ import { activeRollouts, groupsIn } from "../state/places.ts"
 import { restartAt } from "../state/restarts.ts"
 import { regionPolicy, terminal } from "../state/rollout.ts"
 import { suspicionTimes } from "../watch/follow-watch.ts"
+import { crashTimes } from "../watch/recurring-crashes.ts"
 
 /** The instants at which time alone may change a decision, including past ones. */
 export function wakeTimes(app: Application, now: Instant): readonly Instant[] {
@@ -50,7 +51,7 @@ export function wakeTimes(app: Application, now: Instant): readonly Instant[] {
     times.push(
       ...[spentAt(app, region, now), keptUntil(app, region), ...restarts].filter((at) => at !== undefined),
     )
-    times.push(...suspicionTimes(app, region), ...replacementTimes(app, region))
+    times.push(...suspicionTimes(app, region), ...crashTimes(app, region), ...replacementTimes(app, region))
     times.push(...groupsIn(region).flatMap((group) => membersDueAt(region, group) ?? []))
     for (const instance of Object.values(region.instances)) {
       if (instance.retired || instance.condemned) times.push(instance.requestedAt + replacementPause)

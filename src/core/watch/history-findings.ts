@@ -3,7 +3,7 @@ import { judgementOf } from "../findings/judgement.ts"
 import type { Finding, Judgement, Report } from "../model/finding.ts"
 import type { Action } from "../model/policy.ts"
 import { historyName, historySignal } from "../model/signal-table.ts"
-import type { Assessment } from "../model/symptom.ts"
+import { type Assessment, isRate } from "../model/symptom.ts"
 import { isHeldForHarm, type Rollout } from "../state/rollout.ts"
 import { usageSuspicionOf } from "../state/suspicion.ts"
 
@@ -32,7 +32,7 @@ function reportOf(rollout: Rollout, assessment: Assessment): Report | undefined 
   if (isPending)
     return waitFor("waiting for the first measurement of the region since the control plane took over")
   // A canary that is better than a failing baseline is the way out.
-  const isBaselineOnly = symptom?.kind !== "leak" && symptom?.affects === "baseline"
+  const isBaselineOnly = symptom && isRate(symptom) && symptom.affects === "baseline"
   if (symptom) return worse(symptom.because, !isBaselineOnly && !dismissed?.includes(symptom.kind))
   return hint === undefined ? comparison && { ...comparison, findings: [] } : worse(hint, !dismissed)
 }

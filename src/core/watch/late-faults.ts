@@ -3,7 +3,7 @@ import type { Draft } from "../evolve/draft.ts"
 import { readyCount } from "../instances/pool-sizes.ts"
 import type { Assessment, Symptom, Trend } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
-import { rollBack } from "../rollout/rollback.ts"
+import { fallbackPool, obstacleToRestore, rollBack, rollBackByRestore } from "../rollout/rollback.ts"
 import { web } from "../state/process-types.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { type AnySymptom, regionSuspicionOf } from "../state/suspicion.ts"
@@ -29,6 +29,7 @@ export function handleLateFault(draft: Draft, rollout: Rollout, { symptom: found
     return followComparison(draft, rollout, suspicion.symptom, symptom, trend)
   if (suspicion.step !== "reported") return
   if (symptom && isGraver(symptom, suspicion.symptom)) return suspect(draft, rollout, symptom)
+  if (suspicion.symptom.kind === "crashes") return
   // Without users, only the instances can show that their outage is over.
   const isOver =
     trend === "normal" ||
@@ -66,14 +67,22 @@ function suspect(draft: Draft, rollout: Rollout, symptom: Symptom): void {
 /** Why the symptom cannot lead to an automatic rollback now. */
 function obstacleTo(draft: Draft, rollout: Rollout, symptom: Symptom): string | undefined {
   const { kind } = symptom
-  if (kind === "leak") return obstacleToRollback(draft, rollout)
+  if (kind === "leak") return obstacleToRollback(draft, rollout, symptom)
   if (kind === "worker-errors") return "its workers cannot share jobs with older ones"
   if (regionPolicy(rollout).holdRequests) return "two releases may not serve at once (holdRequests)"
-  return obstacleToRollback(draft, rollout) ?? obstacleToExperiment(draft, rollout)
+  return obstacleToRollback(draft, rollout, symptom) ?? obstacleToExperiment(draft, rollout)
 }
 
-const obstacleToRollback = (draft: Draft, rollout: Rollout): string | undefined =>
-  obstacleToLateAction(draft, rollout) ?? whyPreviousCannotServe(draft, rollout)
+/** Only crashes are certain and harmful enough to start the previous release again, which may interrupt the service. */
+export const obstacleToRollback = (
+  draft: Draft,
+  rollout: Rollout,
+  { kind }: AnySymptom,
+): string | undefined =>
+  obstacleToLateAction(draft, rollout) ??
+  (kind === "crashes" && fallbackPool(draft.state, rollout) === undefined
+    ? (draft.limits.killed ?? obstacleToRestore(draft, rollout))
+    : whyPreviousCannotServe(draft, rollout))
 
 /** Why Immunity may not roll a live release back automatically, regardless of whether the previous one runs. */
 export function obstacleToLateAction(draft: Draft, rollout: Rollout): string | undefined {
@@ -91,7 +100,7 @@ export function blameLate(
   evidence?: string,
 ): void {
   const because = `a fault appeared after its rollout: ${finding}`
-  const obstacle = obstacleToRollback(draft, rollout)
+  const obstacle = obstacleToRollback(draft, rollout, symptom)
   if (obstacle !== undefined)
     return reportHarm(draft, rollout, symptom, {
       cause: "release",
@@ -105,7 +114,8 @@ export function blameLate(
       { type: "rollout-superseded", rollout: queued, supersededBy },
       "the region is rolled back first",
     )
-  rollBack(draft, rollout, { because, automatic: true, judged: true, evidence })
+  const retreat = fallbackPool(draft.state, rollout) === undefined ? rollBackByRestore : rollBack
+  retreat(draft, rollout, { because, automatic: true, judged: true, evidence })
 }
 
 /** The judge cannot compare a pool that is down, so that case is decided by the kept release serving well. */

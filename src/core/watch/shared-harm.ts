@@ -4,7 +4,7 @@ import { stopsRelease } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { commitOf } from "../model/configuration.ts"
 import { historyName } from "../model/signal-table.ts"
-import type { Assessment, Symptom } from "../model/symptom.ts"
+import { type Assessment, isRate, type Symptom } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
 import { startProvisioning } from "../rollout/advance.ts"
 import { halt, holdRollout } from "../rollout/hold.ts"
@@ -66,7 +66,7 @@ export function handleSharedHarm(draft: Draft, rollout: Rollout, assessment: Ass
 function suspect(draft: Draft, rollout: Rollout, symptom: Symptom, { wasHealthy }: Assessment): void {
   const phase = underway(rollout.phase)
   if (!phase || !hasSteadyTraffic(rollout, phase) || rollout.dismissed?.includes(symptom.kind)) return
-  if (symptom.kind === "leak") return actOnLeak(draft, rollout, symptom)
+  if (!isRate(symptom)) return actOnLeak(draft, rollout, symptom)
   if (symptom.affects === "unknown" && draft.at - phase.since < canaryTime) return
   const isOneSided = symptom.affects === "baseline"
   if (isOneSided && !(wasHealthy && mayHaveBrokenBaseline(draft, rollout, errorRateOf(symptom)))) return
@@ -160,7 +160,7 @@ function blame(draft: Draft, rollout: Rollout, symptom: Symptom, because: string
 }
 
 function onNoRecovery(draft: Draft, rollout: Rollout, { symptom, step }: Running): void {
-  if (symptom.kind !== "leak" && symptom.affects === "baseline") {
+  if (isRate(symptom) && symptom.affects === "baseline") {
     const because = "the previous release did not recover, and the new one is not affected"
     draft.conclude({ type: "suspicion-ended", rollout: rollout.number, dismissed: true }, because)
     return endHold(draft, rollout, because)

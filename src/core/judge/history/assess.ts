@@ -1,7 +1,14 @@
 import { sumOf } from "../../model/counts.ts"
 import { countOfNoun } from "../../model/format-numbers.ts"
 import type { Period, TrafficPoint, WorkerPeriod } from "../../model/history.ts"
-import type { Assessment, Indicator, Symptom, Trend, Watch } from "../../model/symptom.ts"
+import {
+  type Assessment,
+  type Indicator,
+  isRate,
+  type Symptom,
+  type Trend,
+  type Watch,
+} from "../../model/symptom.ts"
 import type { Duration, Instant } from "../../model/time.ts"
 import { leakIn } from "../leaks/lasting-leak.ts"
 import { errorLimit, type Recent, samplesOf, trafficIndicators, workerIndicators } from "./indicators.ts"
@@ -138,11 +145,11 @@ function withoutKeptPool(recent: Recent, { rollout, previous }: Watch): Recent {
   return { ...recent, periods }
 }
 
-/** A leak never counts as over, because a restart only hides it. */
+/** A leak never counts as over, because a restart only hides it. Requests do not show the end of crashes. */
 function trendIn(watch: Watch, recent: Recent, now: Instant): Trend | undefined {
   if (!watch.suspicion) return undefined
   const { symptom, since: changedAt } = watch.suspicion
-  if (symptom.kind === "leak") return "worse"
+  if (!isRate(symptom)) return "worse"
   return trendOf(samplesOf(symptom, since(recent, changedAt + settleTime, now), watch), symptom)
 }
 

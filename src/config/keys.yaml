@@ -1397,10 +1397,10 @@ lock.on:
   default: [halt, rollback]
   example: [rollback]
 lock.scope:
-  about: Whether a lock applies to the whole application or only to the region that failed.
+  about: Whether a lock applies to the whole application, to its `production` regions so that a fix is still tested in the others, or only to the region that failed.
   rollback: unused
   default: app
-  example: region
+  example: production
 lock.preventiveAction:
   about: Whether an operator must name a preventive action, with `--preventive`, to release a lock.
   rollback: unused

@@ -352,7 +352,7 @@ const FailuresSchema = Type.Object({ every: duration, ...hours }, strict)
 const LockSchema = Type.Object(
   {
     on: maybe(Type.Array(Type.Union([Type.Literal("halt"), Type.Literal("rollback")]))),
-    scope: maybe(Type.Union([Type.Literal("app"), Type.Literal("region")])),
+    scope: maybe(Type.Union([Type.Literal("app"), Type.Literal("production"), Type.Literal("region")])),
     preventiveAction: maybe(Type.Boolean()),
   },
   strict,

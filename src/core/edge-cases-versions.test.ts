@@ -283,8 +283,8 @@ describe("versions and intents", () => {
     const { world, rollout } = atProd3(papiPolicy(), ["db/migrate/1.sql"])
     const hotfix = world.push("c3", papiPolicy())
     const { refused } = world.dispatch({ type: "deploy", commit: hotfix, reason: "now", hotfix: true })
-    expect(refused).toMatchObject({ code: "not-allowed" })
-    expect(rollout().phase.name).toBe("shifting")
+    expect(refused).toBeUndefined()
+    expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "halted", weight: "frozen" } })
   })
 
   it("enabling automation does not execute old dry-run decisions", () => {

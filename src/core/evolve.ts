@@ -1,6 +1,7 @@
 import { evolveBisection } from "./evolve/bisection.ts"
 import { metered } from "./evolve/cost.ts"
 import { buildFailed, buildStarted, built, commitSuperseded } from "./evolve/evolve-builds.ts"
+import { displaced, reinstated, tookOver, withoutDisplaced } from "./evolve/evolve-displacement.ts"
 import { evolveDrill } from "./evolve/evolve-drill.ts"
 import { evolveExploration } from "./evolve/evolve-exploration.ts"
 import { evolveExternal } from "./evolve/evolve-external.ts"
@@ -104,7 +105,7 @@ function happened(app: Application, recorded: Recorded): Application {
         inRegion(
           retireServices(app, event.region),
           event.region,
-          ({ restore: _, addressedBy: _addressedBy, ...region }) => ({
+          ({ restore: _, addressedBy: _addressedBy, displaced: _displaced, ...region }) => ({
             ...region,
             stable: undefined,
             kept: [],
@@ -134,6 +135,7 @@ function happened(app: Application, recorded: Recorded): Application {
         ...commitOf(recorded, event),
         files: event.files,
         irreversible: event.irreversible,
+        ...(event.irreversibleFile && { irreversibleFile: event.irreversibleFile }),
         ...(event.dependencies ? { dependencies: true } : {}),
         ...(event.migrations ? { migrations: event.migrations } : {}),
         state: {
@@ -271,7 +273,6 @@ function happened(app: Application, recorded: Recorded): Application {
     case "gate-approved":
     case "gate-rejected":
     case "gate-expired":
-    case "rollout-superseded":
     case "provisioning-started":
     case "verifying-started":
     case "test-passed":
@@ -280,7 +281,6 @@ function happened(app: Application, recorded: Recorded): Application {
     case "mirroring-started":
     case "mirroring-skipped":
     case "step-started":
-    case "step-reached":
     case "evaluated":
     case "window-extended":
     case "held":
@@ -297,6 +297,12 @@ function happened(app: Application, recorded: Recorded): Application {
         inPool(app, event.rollout, (rollout) => evolveSuspicion(rollout, event, recorded)),
         event.rollout,
       )
+    case "rollout-superseded":
+      return inRollout(displaced(app, event.rollout, event.keepsWeight), event.rollout, recorded)
+    case "rollout-reinstated":
+      return reinstated(app, event.rollout)
+    case "step-reached":
+      return tookOver(inRollout(app, event.rollout, recorded), event.rollout)
     case "rollout-started":
       return started(inRollout(app, event.rollout, recorded), event.rollout, at)
     case "abort-started":
@@ -418,6 +424,7 @@ function queued(
   const release = app.releases[event.release]
   if (!release) return app
   const region = app.regions.find((known) => known.name === event.region)
+  const before = app.rollouts[region?.displaced?.pool ?? 0]
   const rollout: Rollout = {
     number: event.rollout,
     region: event.region,
@@ -428,6 +435,7 @@ function queued(
     from: region?.stable,
     policy: release.policy,
     queuedAt: at,
+    ...(before && { continues: before.continues ?? before.number }),
     startedAt: undefined,
     endedAt: undefined,
     phase: {
@@ -518,7 +526,7 @@ function succeeded(app: Application, number: RolloutNumber): Application {
   const keepsNone =
     rollout.purpose === "restore" || rollout.strategy === "recreate" || rollout.pause?.purpose === "cutover"
   return inRegion(app, rollout.region, (region) => ({
-    ...region,
+    ...withoutDisplaced(region),
     stable: number,
     active: undefined,
     policy: regionPolicy(rollout),

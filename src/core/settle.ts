@@ -17,6 +17,7 @@ import { followSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { prepareServices, retireUnstartedServices } from "./operations/services.ts"
 import { mayContract, reportContractWait } from "./releases/migrations.ts"
 import { progress, startProvisioning } from "./rollout/advance.ts"
+import { reinstateDisplaced } from "./rollout/displace.ts"
 import { followMaintenance } from "./rollout/maintenance.ts"
 import { followOutage } from "./rollout/outage-hold.ts"
 import { pauseAtStart, planPause } from "./rollout/pause.ts"
@@ -80,6 +81,7 @@ export function settle(draft: Draft): void {
     hooksAfter(draft)
     bisect(draft)
     if (draft.events.length === before) queueRollouts(draft, true)
+    if (draft.events.length === before) reinstateDisplaced(draft)
     if (draft.events.length === before) rehearse(draft)
     if (draft.events.length === before) planFailures(draft)
     if (draft.events.length === before) return

@@ -156,13 +156,13 @@ export class CoreWorld {
     }
   }
 
-  crash(id: string): void {
+  crash(id: string, code = 1): void {
     const known = this.#instances.get(id)
     if (known)
       this.#instances.set(id, {
         ...known,
         state: "ended",
-        exit: { code: 1, signal: undefined, because: "ended with exit code 1" },
+        exit: { code, signal: undefined, because: `ended with exit code ${code}` },
       })
   }
 

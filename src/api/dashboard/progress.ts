@@ -109,7 +109,7 @@ function planOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean): 
 function poolsOf(app: Application, region: Region): readonly PoolView[] {
   const pools = Map.groupBy(Object.values(region.instances), ({ pool }) => pool)
   const roleOf = (pool: number): PoolView["role"] => {
-    if (pool === region.active) return "Canary"
+    if (pool === region.active || pool === region.displaced?.pool) return "Canary"
     if (pool === comparedPool(app, region)) return "Baseline"
     if (pool === region.stable) return pools.has(region.active ?? -1) ? "Baseline" : "Live"
     return region.kept.includes(pool) ? "Standby" : "Stopping"

@@ -227,7 +227,12 @@ const rebuildView = (rebuild: Rebuild): AppView["rebuild"] => ({
 function lockView(app: Application, lock: Application["locks"][number]): LockView {
   return {
     id: lock.id,
-    scope: lock.scope.kind === "app" ? "application" : `region ${lock.scope.region}`,
+    scope:
+      lock.scope.kind === "app"
+        ? lock.scope.onlyProduction
+          ? "production"
+          : "application"
+        : `region ${lock.scope.region}`,
     at: lock.at,
     by: lock.by,
     because: lock.because,

@@ -166,7 +166,7 @@ function elsewhere(app: Application, rollout: Rollout): string[] {
 function locks(rollout: Rollout, on: "halt" | "rollback"): string[] {
   const { lock, app } = rollout.policy
   if (!lock.on.includes(on) || !(rollout.hadTraffic || on === "halt")) return []
-  const what = lock.scope === "app" ? app : rollout.region
+  const what = { app, production: `production of ${app}`, region: rollout.region }[lock.scope]
   return [`${what} is locked: no new rollout starts until an operator releases the lock`]
 }
 

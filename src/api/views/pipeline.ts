@@ -1,3 +1,4 @@
+import { locksRegion } from "../../core/conditions/blockers.ts"
 import { type Condition, ofKind } from "../../core/conditions/condition.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Application, Region } from "../../core/state/application.ts"
@@ -95,11 +96,11 @@ const named = (app: Application, { number, release }: Rollout) => ({
 })
 
 /** A lock is shown only in the region that caused it and where a rollout is waiting for it. */
-function lockIn({ locks, rollouts }: Application, { name }: Region, isQueued: boolean): string | undefined {
-  const isHere = locks.some(({ scope, rollout }) =>
-    scope.kind === "region"
-      ? scope.region === name
-      : isQueued || (rollout !== undefined && rollouts[rollout]?.region === name),
+function lockIn(app: Application, { name }: Region, isQueued: boolean): string | undefined {
+  const isHere = app.locks.some(
+    (lock) =>
+      locksRegion(app, lock, name) &&
+      (lock.scope.kind === "region" || isQueued || app.rollouts[lock.rollout ?? 0]?.region === name),
   )
   return isHere ? "an operator to release the lock" : undefined
 }

@@ -10,7 +10,7 @@ import type { Application, Region, Release } from "../../core/state/application.
 import type { Event } from "../../core/state/events.ts"
 import type { Command } from "../../core/state/input.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
-import { activeIn, productionRegions, servedIn, stableIn } from "../../core/state/places.ts"
+import { activeIn, displacedIn, productionRegions, servedIn, stableIn } from "../../core/state/places.ts"
 import { isSound } from "../../core/state/soundness.ts"
 import type { RollbackPlan } from "../contract/rollback-plan.ts"
 import { releaseCommandConsequences } from "./release-command.ts"
@@ -30,14 +30,14 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
   const destinations = regions.flatMap((region) => {
     const request = events.find((event) => event.type === "restore-requested" && event.region === region.name)
     const restored = request?.type === "restore-requested" ? request.restore?.release : undefined
-    const pool = selected ? region.stable : aborted?.to
+    const pool = selected || !aborted ? region.stable : aborted.to
     const release = after.releases[restored ?? app.rollouts[pool ?? 0]?.release ?? ""]
     return release ? [{ region: region.name, release }] : []
   })
   const named = destinations.find(({ release }) => buildOf(release.id) === buildOf(selected?.release ?? ""))
   const target = (named ?? destinations[0])?.release
   const replaced = regions
-    .flatMap((region) => [stableIn(app, region), activeIn(app, region)])
+    .flatMap((region) => [stableIn(app, region), displacedIn(app, region) ?? activeIn(app, region)])
     .flatMap((rollout) => (rollout?.startedAt === undefined ? [] : (app.releases[rollout.release] ?? [])))
   const { commits, keys } = target ? differences(app, after, replaced, target) : { commits: [], keys: [] }
   const release = target && shortCommit(target.id)
@@ -129,7 +129,7 @@ function stillToRollOut(
 }
 
 function regionOf(app: Application, event: Event): string | undefined {
-  if (event.type === "restore-requested") return event.region
+  if (event.type === "restore-requested" || event.type === "pools-released") return event.region
   return event.type === "abort-started" ? app.rollouts[event.rollout]?.region : undefined
 }
 

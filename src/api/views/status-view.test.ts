@@ -276,7 +276,7 @@ describe("trouble with a certificate", () => {
     rest.dispatch({ type: "lock", region: undefined, reason: "the database moves" })
     const locked = summary(rest, { kind: "certificate-expiring", host: "shop.test", message: ends })
     expect(locked.sentence).toBe("Locked: the database moves")
-    expect(locked.todo).toMatch(/You can then deploy a fix\. The certificate for shop\.test expires/)
+    expect(locked.todo).toMatch(/once the lock is released\. The certificate for shop\.test expires/)
   })
 
   it("comes first once clients are affected", () => {

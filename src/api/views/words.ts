@@ -171,6 +171,8 @@ export function titleOf(event: Event): string {
       return "Approval request expired"
     case "rollout-superseded":
       return `Superseded by ${shortCommit(event.supersededBy)}`
+    case "rollout-reinstated":
+      return "Held again"
     case "capacity-lacking":
       return "Waiting for capacity"
     case "rollout-started":

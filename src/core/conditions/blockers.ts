@@ -3,9 +3,9 @@ import { frozenUntil } from "../model/freeze.ts"
 import type { RegionName, ReleaseId } from "../model/ids.ts"
 import type { Policy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
-import type { Application } from "../state/application.ts"
+import type { Application, Lock } from "../state/application.ts"
 import type { Limits } from "../state/limits.ts"
-import { stableIn } from "../state/places.ts"
+import { productionRegions, stableIn } from "../state/places.ts"
 import type { Purpose } from "../state/rollout.ts"
 import { isHotfix } from "../state/soundness.ts"
 import { holdsBackPromotion } from "../state/suspicion.ts"
@@ -72,6 +72,16 @@ export const isOverridden = (
   at: Instant,
 ): boolean => override !== undefined && at < override.until && (override.region ?? region) === region
 
+/** Without a region, only locks of the whole application apply. */
+export function locksRegion(app: Application, { scope }: Lock, region: RegionName | undefined): boolean {
+  if (scope.kind === "region") return scope.region === region
+  return (
+    !scope.onlyProduction ||
+    region === undefined ||
+    productionRegions(app).some(({ name }) => name === region)
+  )
+}
+
 type Check = (
   moment: Moment,
   scope: Scope,
@@ -83,7 +93,7 @@ const checks: Readonly<Record<BlockerKind, Check>> = {
   paused: ({ state: { paused } }) => paused && { because: `paused by ${paused.by}: ${paused.reason}` },
   locked({ state, at }, { region }) {
     if (isOverridden(state, region, at)) return undefined
-    const lock = state.locks.find(({ scope }) => scope.kind === "app" || scope.region === region)
+    const lock = state.locks.find((one) => locksRegion(state, one, region))
     return lock && { because: `locked by ${lock.by}: ${lock.because}` }
   },
   suspected({ state }, { region, release }) {

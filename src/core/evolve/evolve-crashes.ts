@@ -4,6 +4,7 @@ import type { Duration, Instant } from "../model/time.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
 import { type CrashRecord, keptRounds, noCrashes } from "../state/crashes.ts"
 import type { Exit } from "../state/events.ts"
+import { wantedPools } from "../state/places.ts"
 import { ofType, typeOf, web } from "../state/process-types.ts"
 import { stableAfter } from "../state/restarts.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -49,8 +50,8 @@ export function withCrashRecorded(
 export function withServiceFailure(app: Application, event: ServiceEvent, at: Instant): Application {
   if (event.type !== "service-reported" || event.report.state === "ready") return app
   const region = app.regions.find(({ name }) => name === event.region)
-  return [region?.stable, region?.active, ...(region?.kept ?? [])].reduce(
-    (state: Application, pool = 0) => inRecords(state, pool, (record) => explained(record, at)),
+  return (region ? wantedPools(region) : []).reduce(
+    (state, pool) => inRecords(state, pool, (record) => explained(record, at)),
     app,
   )
 }

@@ -8,6 +8,7 @@ import { withFailedReplacement, withReplacement } from "../state/replacements.ts
 import { stableAfter } from "../state/restarts.ts"
 import { regionPolicy } from "../state/rollout.ts"
 import { withCrashRecorded } from "./evolve-crashes.ts"
+import { withoutDisplaced } from "./evolve-displacement.ts"
 import { inInstance, inPool, inRegion } from "./update.ts"
 
 export function crashed(
@@ -88,6 +89,8 @@ export function poolsReleased(
   app: Application,
   { region: name, only }: Extract<Event, { type: "pools-released" }>,
 ): Application {
+  if (only !== undefined && app.regions.some(({ displaced }) => displaced?.pool === only))
+    return inRegion(app, name, withoutDisplaced)
   const released = inRegion(app, name, (region) => ({
     ...region,
     kept: only === undefined ? [] : region.kept.filter((pool) => pool !== only),

@@ -2,6 +2,7 @@ import { noConfiguration } from "../model/configuration.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Removed, Source } from "../state/application.ts"
 import { emptyApplication } from "../state/empty-application.ts"
+import { withoutDisplaced } from "./evolve-displacement.ts"
 import { lastDrillNumber } from "./evolve-drill.ts"
 
 /** Also adds a removed application again, which keeps its former numbers. */
@@ -20,7 +21,12 @@ export function removed(app: Application, by: Removed): Application {
     paused,
     locks,
     quarantine,
-    regions: app.regions.map((region) => ({ ...region, stable: undefined, kept: [], active: undefined })),
+    regions: app.regions.map((region) => ({
+      ...withoutDisplaced(region),
+      stable: undefined,
+      kept: [],
+      active: undefined,
+    })),
     removed: by,
   }
 }

@@ -31,7 +31,7 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
         name: "superseded",
         at,
         by: event.supersededBy,
-        ...(queueHaltOf(rollout) && { wasHalted: true }),
+        ...((queueHaltOf(rollout) || event.keepsWeight !== undefined) && { wasHalted: true }),
       })
     case "contract-held":
       return { ...rollout, reportedContractWait: event.because }

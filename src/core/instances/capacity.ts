@@ -4,7 +4,7 @@ import type { ObservedCapacity } from "../model/capacity.ts"
 import { sumOf } from "../model/counts.ts"
 import type { ServerName } from "../model/ids.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
-import { activeIn, runningIn, stableIn, webInstances } from "../state/places.ts"
+import { activeIn, runningIn, stableIn, wantedPools, webInstances } from "../state/places.ts"
 import { typeOf, web } from "../state/process-types.ts"
 import { type Hold, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { cancelDrill } from "./cancel-drill.ts"
@@ -170,7 +170,7 @@ const isStopping = (app: Application): boolean =>
       (one) =>
         typeOf(one) === web &&
         !waitsForItsServer(app, one) &&
-        (one.retired || ![region.stable, region.active, ...region.kept].includes(one.pool)),
+        (one.retired || !wantedPools(region).includes(one.pool)),
     ),
   )
 

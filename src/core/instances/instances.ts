@@ -12,6 +12,7 @@ import {
   poolsIn,
   runningIn,
   stableIn,
+  wantedPools,
 } from "../state/places.ts"
 import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
 import { cannotStart, isBackingOff } from "../state/restarts.ts"
@@ -32,7 +33,7 @@ export function keepInstances(draft: Draft, found: Region): void {
   giveUpStarting(draft, found)
   restoreCapacity(draft, found)
   const region = draft.region(found.name) ?? found
-  const pools = new Set([region.stable, region.active, ...region.kept].filter((pool) => pool !== undefined))
+  const pools = new Set(wantedPools(region))
   for (const rollout of [...pools].flatMap((pool) => draft.rollout(pool) ?? []))
     for (const type of typesOf(rollout.policy)) {
       if (usesGroup(draft.state, region, rollout, type)) keepGroup(draft, region.name, rollout, type)

@@ -3,8 +3,7 @@ import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
 import { isPausing } from "../state/pause.ts"
 import { activeIn, awaitsReleaseCommand } from "../state/places.ts"
 import { isSingleton, processOf, sizeOf, typeOf, web } from "../state/process-types.ts"
-import type { Rollout } from "../state/rollout.ts"
-import { underway } from "../state/rollout.ts"
+import { type Rollout, type Underway, underway } from "../state/rollout.ts"
 import { isShutDown } from "../state/suspicion.ts"
 import { instancesFor } from "./schedule.ts"
 import { waitsForItsServer } from "./servers.ts"
@@ -50,13 +49,18 @@ function wantedWeb(app: Application, region: Region, rollout: Rollout): number |
   const active = activeIn(app, region)
   if (active?.number !== rollout.number) {
     if (active && isRecreating(app, active)) return 0
+    if (region.displaced?.pool === rollout.number) return sizeDuring(rollout, region.displaced.phase.during)
     // After a rollback, the restored pool must match the one it replaces, because traffic may have grown.
     const takesOver = active?.phase.name === "aborting" && active.phase.to === rollout.number
     return takesOver ? Math.max(size, sizeOf(active, web)) : size
   }
   if ((isSingleton(rollout, web) && isLeaving(rollout)) || isShutDown(rollout)) return 0
   const current = underway(rollout.phase)
-  if (!current || awaitsReleaseCommand(app, rollout)) return undefined
+  return !current || awaitsReleaseCommand(app, rollout) ? undefined : sizeDuring(rollout, current)
+}
+
+function sizeDuring(rollout: Rollout, current: Underway): number | undefined {
+  const size = sizeOf(rollout, web)
   if (current.name === "baking") return size
   const step = rollout.schedule[current.name === "mirroring" ? 0 : current.step]
   return step && instancesFor(step, size)

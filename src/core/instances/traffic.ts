@@ -1,6 +1,6 @@
 import type { RolloutNumber } from "../model/ids.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
-import { activeIn, stableIn, webInstances } from "../state/places.ts"
+import { activeIn, displacedIn, stableIn, webInstances } from "../state/places.ts"
 import { type Rollout, regionPolicy, underway } from "../state/rollout.ts"
 import { comparisonWeights, diversionIn } from "./experiment-traffic.ts"
 import { lastWeight } from "./schedule.ts"
@@ -74,7 +74,7 @@ export function trafficStep(rollout: Rollout): number {
 }
 
 /** The desired weight in the rollout's phase, from 0 to 1, regardless of instance health. */
-function desiredWeight(rollout: Rollout): number {
+export function desiredWeight(rollout: Rollout): number {
   const { phase } = rollout
   if (phase.name === "holding" && phase.hold.weight === "zero") return 0
   const active = underway(phase)
@@ -105,13 +105,30 @@ export function holdsBack({ phase, schedule }: Rollout): boolean {
  * healthy share. Without any healthy instance, the old pool gets the traffic while it runs, or else the new one.
  */
 export function targetWeights(app: Application, region: Region): Readonly<Record<RolloutNumber, number>> {
-  const weights = comparisonWeights(app, region) ?? healthyWeights(app, region)
+  const weights = comparisonWeights(app, region) ?? withDisplaced(app, region, healthyWeights(app, region))
   const diverted = diversionIn(app, region)?.pool
   if (Object.keys(weights).length > 0) return diverted === undefined ? weights : { [diverted]: 0, ...weights }
   const active = activeIn(app, region)
   const pools = [region.stable, active && desiredWeight(active) > 0 ? active.number : undefined]
   const alive = pools.find((pool) => pool !== undefined && lastResort(app, region, pool).length > 0)
   return alive === undefined ? {} : { [alive]: 100 }
+}
+
+/** A displaced pool keeps its share, as far as it is healthy, until its successor has traffic. */
+function withDisplaced(
+  app: Application,
+  region: Region,
+  weights: Readonly<Record<RolloutNumber, number>>,
+): Readonly<Record<RolloutNumber, number>> {
+  const { displaced, stable, active = 0 } = region
+  const rollout = displacedIn(app, region)
+  if (!displaced || !rollout || stable === undefined || (weights[active] ?? 0) > 0) return weights
+  const healthy = servingInstances(app, region, displaced.pool).length
+  if (healthy === 0) return weights
+  const isAlone = weights[stable] === undefined && lastResort(app, region, stable).length === 0
+  const share = isAlone ? 1 : Math.min(displaced.weight, healthy / provisionedSize(rollout))
+  const percent = Math.round(share * 10_000) / 100
+  return { [stable]: 100 - percent, [displaced.pool]: percent }
 }
 
 /** Scaling up during a step must not move traffic while the additional instances are starting. */
@@ -161,10 +178,12 @@ function leavingWeights(
   return { [stable]: 100 - percent, [active]: percent }
 }
 
-/** The rollout in progress while it has traffic, or else the stable one. */
+/** The rollout in progress while it has traffic, or else a displaced or the stable one. */
 export function latestServing(app: Application, region: Region): Rollout | undefined {
   const active = activeIn(app, region)
-  return active?.hadTraffic && !isLeaving(active) ? active : stableIn(app, region)
+  return active?.hadTraffic && !isLeaving(active)
+    ? active
+    : (displacedIn(app, region) ?? stableIn(app, region))
 }
 
 /** Whether its traffic returns to the old pool: after a failure, a halt, or a hold at weight 0. */

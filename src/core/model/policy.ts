@@ -618,8 +618,8 @@ export type MigrationPolicy = {
 
 export type LockPolicy = {
   readonly on: readonly ("halt" | "rollback")[]
-  /** The scope of a lock: the whole application or one region. */
-  readonly scope: "app" | "region"
+  /** The scope of a lock: the whole application, its production regions, or one region. */
+  readonly scope: "app" | "production" | "region"
   /** Whether unlocking requires a preventive action. */
   readonly preventiveAction: boolean
 }

@@ -1,5 +1,6 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
+import { isLeaving } from "../instances/traffic.ts"
 import { describeChecks, hasFailed } from "../model/commit-checks.ts"
 import { builtRelease } from "../model/configuration.ts"
 import { type ReleaseId, shortCommit } from "../model/ids.ts"
@@ -7,7 +8,8 @@ import { artifactGone } from "../releases/artifact-retention.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
 import { pendingRollback } from "../releases/rollback-target.ts"
 import { select, withCurrentConfiguration } from "../releases/selection.ts"
-import { cannotRollBack } from "../rollout/hold.ts"
+import { rollBackDisplaced, sharesRoute } from "../rollout/displace.ts"
+import { cannotRollBack, haltOf, holdRollout } from "../rollout/hold.ts"
 import { closeOlderPools } from "../rollout/reachable-pools.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
 import { keepAsStopgap, supersede } from "../rollout/supersede.ts"
@@ -15,7 +17,7 @@ import type { Application, Commit, Release } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
 import { stableIn } from "../state/places.ts"
 import { unpassedChecks } from "../state/required-checks.ts"
-import { type Rollout, underway } from "../state/rollout.ts"
+import type { Rollout } from "../state/rollout.ts"
 import { blockOf, newestCommit, releaseOf } from "../state/soundness.ts"
 import { queue } from "./promotion.ts"
 import { rollback } from "./rollout-commands.ts"
@@ -67,8 +69,7 @@ export function deploy(
     return release
       ? deployBuilt(draft, release, reason, hotfix)
       : refuse("unknown", "that commit has no build artifact")
-  const refused = hotfix ? cancelForHotfix(draft, builtRelease(commit.id), reason) : undefined
-  if (refused) return refused
+  if (hotfix) cancelForHotfix(draft, builtRelease(commit.id), reason)
   if (hotfix) cancelOlderBuild(draft, commit)
   if (commit.state.name === "building")
     return hotfix ? undefined : refuse("wrong-phase", "the commit is already being built")
@@ -104,8 +105,7 @@ function deployBuilt(draft: Draft, built: Release, reason: string, hotfix: boole
   if (pending) return pending
   if (!hotfix && serves(draft, built.id)) return stayWith(draft, built, reason)
   const release = withCurrentConfiguration(draft, built, reason)
-  const refused = hotfix ? cancelForHotfix(draft, release.id, reason) : undefined
-  if (refused) return refused
+  if (hotfix) cancelForHotfix(draft, release.id, reason)
   const { state } = draft
   const [first] = state.regions
   if (!first) return refuse("unknown", `${state.app} has no region`)
@@ -149,7 +149,9 @@ function stayWith(draft: Draft, built: Release, reason: string): Refusal | undef
   const release = built.id
   for (const rollout of othersUnderWay(draft, release)) {
     if (servedIn(draft, rollout) !== release) continue
-    const refused = rollback(draft, rollout, `the live release ${release.slice(0, 7)} was selected again`)
+    const because = `the live release ${release.slice(0, 7)} was selected again`
+    rollBackDisplaced(draft, rollout.region, because)
+    const refused = rollback(draft, rollout, because)
     if (refused) return refused
   }
   select(draft, withCurrentConfiguration(draft, built, reason), reason)
@@ -157,37 +159,28 @@ function stayWith(draft: Draft, built: Release, reason: string): Refusal | undef
 }
 
 /**
- * Cancels rollouts in progress without a lock, so that the hotfix is compared with the stable release. One that has
- * the traffic and no way back becomes the stable release instead.
+ * Cancels rollouts in progress without a lock, so that the hotfix is compared with the stable release. One that has no
+ * way back keeps the users that it has until the hotfix takes them over.
  */
-function cancelForHotfix(draft: Draft, release: ReleaseId, reason: string): Refusal | undefined {
+function cancelForHotfix(draft: Draft, release: ReleaseId, reason: string): void {
   const because = `superseded by the hotfix ${release.slice(0, 7)}: ${reason}`
-  const leaving = othersUnderWay(draft, release)
-  const partial = leaving.find(
-    (rollout) => cannotRollBack(draft, rollout) && !mustKeepServing(draft, rollout),
-  )
-  if (partial) {
-    const name = `${draft.state.app}#${partial.number}`
-    return refuse(
-      "not-allowed",
-      `rollout ${partial.number} made an irreversible change and has only part of the traffic. If the previous release still works with that change, run immunity rollback ${name}; otherwise give it the traffic with immunity approve ${name}. Then deploy the hotfix`,
-    )
+  for (const rollout of othersUnderWay(draft, release)) {
+    if (!mustKeepServing(draft, rollout)) supersede(draft, rollout, because)
+    else if (cannotRollBack(draft, rollout) && sharesRoute(draft, rollout)) freeze(draft, rollout, because)
+    else keepAsStopgap(draft, rollout, because)
   }
-  for (const rollout of leaving) {
-    if (mustKeepServing(draft, rollout)) keepAsStopgap(draft, rollout, because)
-    else supersede(draft, rollout, because)
-  }
-  return undefined
 }
 
 function mustKeepServing(draft: Draft, rollout: Rollout): boolean {
   if (!rollout.hadTraffic) return false
   const isIrreversible = cannotRollBack(draft, rollout)
-  if (fallbackPool(draft.state, rollout) !== undefined)
-    return isIrreversible && underway(rollout.phase)?.name === "baking"
+  if (fallbackPool(draft.state, rollout) !== undefined) return isIrreversible && !isLeaving(rollout)
   const serves = (draft.region(rollout.region)?.weights[rollout.number] ?? 0) > 0
   return serves || isIrreversible || rollout.from !== undefined
 }
+
+const freeze = (draft: Draft, rollout: Rollout, because: string): void =>
+  holdRollout(draft, rollout, haltOf(draft, rollout, because))
 
 /** An application builds one commit at a time, and the hotfix contains the older one's changes. */
 function cancelOlderBuild(draft: Draft, hotfix: Commit): void {

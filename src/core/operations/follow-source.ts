@@ -35,6 +35,7 @@ export function commitSeen(draft: Draft, fact: Extract<Fact, { type: "commit-see
   const { policy } = fact.config
   const migrations = migrationsIn(policy, [...changedBefore(draft), ...fact.changed])
   const skipped = whySkipped(draft.state, fact.skips)
+  const irreversibleFile = fact.changed.find((path) => matchesAny(policy.rollback.irreversible, path))
   draft.conclude(
     {
       type: "commit-found",
@@ -44,7 +45,8 @@ export function commitSeen(draft: Draft, fact: Extract<Fact, { type: "commit-see
       email,
       committedAt,
       files: fact.changed.length,
-      irreversible: fact.changed.some((path) => matchesAny(policy.rollback.irreversible, path)),
+      irreversible: irreversibleFile !== undefined,
+      ...(irreversibleFile && { irreversibleFile }),
       ...(touchesDependencies(fact.changed) ? { dependencies: true as const } : {}),
       ...(migrations ? { migrations } : {}),
       ...(skipped ? { skipped } : {}),

@@ -13,6 +13,7 @@ import { gateIn, needsApproval } from "../releases/gate.ts"
 import { majorReasons } from "../releases/major.ts"
 import { migrationsBetween } from "../releases/migrations.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
+import { stepsAfter } from "../rollout/displace.ts"
 import { needsExploration, reasonToHurry } from "../rollout/explore.ts"
 import { pendingCheck, queuedChecks } from "../rollout/queued-checks.ts"
 import { yieldToNewer } from "../rollout/supersede.ts"
@@ -79,8 +80,11 @@ export function queueRollouts(draft: Draft, isSettled = false): void {
     if (isSettled && active?.phase.name !== "queued") continue
     const next = nextFor(draft.state, region, i)
     const release = next ?? lastGood(draft.state, region)
+    // The previous commit must not take over the users of a displaced release.
     const first =
-      next || active || !release ? configurationFirst(draft.state, region, next, draft.at) : undefined
+      (next || active || !release) && !region.displaced
+        ? configurationFirst(draft.state, region, next, draft.at)
+        : undefined
     if (first && (!active || active.phase.name === "queued")) {
       if (active?.release !== first.id) queueFirst(draft, region, first, i)
       continue
@@ -95,7 +99,7 @@ export function queueRollouts(draft: Draft, isSettled = false): void {
         continue
       if ((draft.state.releases[active.release]?.order ?? 0) > release.order) continue
       if (active.phase.name !== "queued") {
-        yieldToNewer(draft, active)
+        yieldToNewer(draft, active, release.id)
         continue
       }
       if (isWorthFinishing(draft.state, active, release, isSettled)) continue
@@ -188,7 +192,7 @@ export function queue(
       strategy: policy.strategy,
       schedule: isSwitch
         ? [allTraffic]
-        : scheduleFor({ ...policy, size }, region.stable !== undefined, major.length > 0),
+        : stepsAfter(region, scheduleFor({ ...policy, size }, region.stable !== undefined, major.length > 0)),
       gate: hasGate
         ? {
             openedAt: draft.at,

@@ -3,6 +3,7 @@ import { shortCommit } from "../model/ids.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
 import { availableTargets, namedTarget, pendingRollback, previousIn } from "../releases/rollback-target.ts"
 import { adoptConfiguration, select, withCurrentConfiguration } from "../releases/selection.ts"
+import { rollBackDisplaced } from "../rollout/displace.ts"
 import { lock } from "../rollout/lock.ts"
 import { interruptReleaseCommand } from "../rollout/release-command.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
@@ -36,6 +37,9 @@ function rollbackProduction(draft: Draft, request: Request): Refusal | undefined
     return "code" in target ? target : restore(draft, target, regions, request)
   }
   const active = regions.flatMap((region) => activeIn(state, region) ?? [])
+  // The latest change that users have met is a displaced release, not the fix that is about to replace it.
+  const displaced = regions.filter(({ name }) => rollBackDisplaced(draft, name, request.reason))
+  if (displaced.length > 0) return undefined
   // Two operators who react to the same alert must not go back by two releases.
   const returning = active.find((rollout) => rollout.purpose === "restore" || !isOpen(rollout))
   if (returning)
@@ -64,6 +68,7 @@ export function rollbackRollout(draft: Draft, rollout: Rollout, reason: string):
   const own = draft.region(rollout.region)
   if (isReplacingData(state) && rollout.phase.name === "succeeded")
     return refuse("wrong-phase", "a snapshot is being restored; try again when that has finished")
+  if (own?.displaced?.pool === rollout.number && rollBackDisplaced(draft, own.name, reason)) return undefined
   const needsArtifact =
     own?.stable === rollout.number && own.active === undefined && fallbackPool(state, rollout) === undefined
   if (!needsArtifact || !productionRegions(state).includes(own)) {
@@ -116,6 +121,7 @@ function restore(
   const because = `rollback to ${shortCommit(stored.id)}: ${reason}`
   const restored = new Set(destinations.map(({ release }) => release.id))
   for (const region of candidates) {
+    rollBackDisplaced(draft, region.name, because)
     const active = activeIn(state, region)
     const isMoving = moves.some((move) => move.region === region)
     if (active && isOpen(active) && (isMoving || active.release !== selected.id))
@@ -143,7 +149,7 @@ function restore(
 function isAt(app: Application, region: Region, { id }: Release): boolean {
   const active = activeIn(app, region)
   if (region.restore) return region.restore.release === id
-  if (active?.phase.name === "holding") return false
+  if (active?.phase.name === "holding" || region.displaced) return false
   if (active && isOpen(active)) return active.purpose === "restore" && active.release === id
   return stableIn(app, region)?.release === id
 }

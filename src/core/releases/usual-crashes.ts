@@ -1,9 +1,9 @@
-import { isClean, type UsualCrashes } from "./crash-recurrence.ts"
 import { thresholds } from "../model/thresholds.ts"
 import type { Application } from "../state/application.ts"
 import { keptRounds } from "../state/crashes.ts"
 import { ofType, typesOf, web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { isClean, type UsualCrashes } from "./crash-recurrence.ts"
 
 /**
  * The record of a process type in the day before a rollout, across the releases that it follows. Crashes of their kept

@@ -1,7 +1,7 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { isIrreversible } from "../releases/data-barrier.ts"
-import { hasCutOver } from "../state/pause.ts"
+import { describeIrreversibleChange } from "../releases/irreversible-change.ts"
 import type { Decision, Hold, Rollout } from "../state/rollout.ts"
 import { lock } from "./lock.ts"
 
@@ -12,26 +12,25 @@ export const cannotRollBack = (draft: Draft, rollout: Rollout): boolean =>
 /** Stops a rollout: its traffic returns to the old pool, and its instances stay for inspection. */
 export function halt(draft: Draft, rollout: Rollout, because: string, evidence: string | undefined): void {
   if (rollout.phase.name === "holding" && rollout.phase.hold.why === "halted") return
-  const irreversible = cannotRollBack(draft, rollout)
-  const canReturn = rollout.from !== undefined && !irreversible
-  draft.add(
-    {
-      type: "held",
-      rollout: rollout.number,
-      hold: {
-        why: "halted",
-        because,
-        until: undefined,
-        then: irreversible
-          ? `an operator must approve it so that a fix can follow${hasCutOver(draft.state, rollout) ? "" : ", or roll it back anyway"}`
-          : "an operator must roll it back, or unlock and resume it",
-        proposal: canReturn ? undefined : "advance",
-        weight: canReturn ? "zero" : "frozen",
-      },
-    },
-    because,
-  )
-  lock(draft, rollout, "halt", { because, evidence })
+  const hold = haltOf(draft, rollout, because)
+  draft.add({ type: "held", rollout: rollout.number, hold }, hold.because)
+  lock(draft, rollout, "halt", { because: hold.because, evidence })
+}
+
+export function haltOf(draft: Draft, rollout: Rollout, because: string): Hold {
+  const halted = { why: "halted", because, until: undefined } as const
+  if (cannotRollBack(draft, rollout))
+    return {
+      ...halted,
+      because: `${because}. It is not rolled back, because ${describeIrreversibleChange(draft.state, rollout)}`,
+      then: "it keeps its users until a fix replaces it",
+      proposal: "advance",
+      weight: "frozen",
+    }
+  const then = "an operator must roll it back, or unlock and resume it"
+  return rollout.from === undefined
+    ? { ...halted, then, proposal: "advance", weight: "frozen" }
+    : { ...halted, then, proposal: undefined, weight: "zero" }
 }
 
 /** Whether its automatic rollback is pending, because other rollbacks have used up the shared budget. */

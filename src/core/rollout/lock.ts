@@ -17,7 +17,10 @@ export function lock(
       type: "locked",
       lock: {
         id: draft.state.nextLock,
-        scope: policy.scope === "app" ? { kind: "app" } : { kind: "region", region: rollout.region },
+        scope:
+          policy.scope === "region"
+            ? { kind: "region", region: rollout.region }
+            : { kind: "app", ...(policy.scope === "production" && { onlyProduction: true }) },
         because: `${shortCommit(rollout.release)} in ${rollout.region}: ${why.because}`,
         rollout: rollout.number,
         evidence: why.evidence,

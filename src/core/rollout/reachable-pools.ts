@@ -5,6 +5,7 @@ import type { CommitId, RolloutNumber } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import type { Application, Region } from "../state/application.ts"
+import { displacedIn } from "../state/places.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { isHotfix, receivedTraffic } from "../state/soundness.ts"
 
@@ -20,7 +21,9 @@ export function reachablePools(app: Application, region: Region, lifetime: Durat
   const hasTraffic = ({ number }: Rollout) => (weights[number] ?? 0) > 0
   const active = region.active === undefined ? undefined : app.rollouts[region.active]
   const stable = region.stable === undefined ? undefined : app.rollouts[region.stable]
-  const current = active && hasTraffic(active) && !isLeaving(active) ? [active.number] : []
+  const current = [active, displacedIn(app, region)].flatMap((rollout) =>
+    rollout && hasTraffic(rollout) && !isLeaving(rollout) ? rollout.number : [],
+  )
   if (!stable) return { current, kept: [] }
   const isOpen = (older: Rollout | undefined): boolean => !active || mayOverlap(app, active, older)
   if (hasTraffic(stable) || (active && isOpen(stable) && servesOldTabs(app, stable, active)))

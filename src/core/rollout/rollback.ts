@@ -41,10 +41,7 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
     const because = `${why.because}; there is no older release to roll back to`
     return stopHere(draft, rollout, { ...why, because })
   }
-  if (why.automatic && cannotRollBack(draft, rollout)) {
-    const because = `${why.because}; its changes are irreversible: fix forward`
-    return halt(draft, rollout, because, why.evidence)
-  }
+  if (why.automatic && cannotRollBack(draft, rollout)) return halt(draft, rollout, why.because, why.evidence)
   // A step with a failed test or a missed deadline cannot continue, so a dry run also needs an operator.
   if (why.automatic && rollout.hadTraffic && autonomyOf(draft, rollout, "rollback") !== "auto")
     return propose(draft, rollout, { action: "rollback", because: why.because })
@@ -209,12 +206,10 @@ export function rollBackAtLast(draft: Draft, rollout: Rollout): void {
   rollBack(draft, rollout, { because, automatic: true, judged: true, evidence: lastEvaluation?.evidence })
 }
 
-/**
- * Halts and locks a release that has no predecessor, until an operator accepts it so that a fix can follow.
- */
+/** Halts and locks a release that has no predecessor. */
 function stopHere(draft: Draft, rollout: Rollout, why: Retreat): void {
   if (rollout.phase.name === "holding" && rollout.phase.hold.why === "halted") return
-  const then = "an operator must approve it so that a fix can follow"
+  const then = "it keeps its users until a fix replaces it"
   holdRollout(draft, rollout, {
     why: "halted",
     because: why.because,

@@ -1,8 +1,11 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
+import { isLeaving } from "../instances/traffic.ts"
+import type { ReleaseId } from "../model/ids.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { keepsCommit } from "../state/places.ts"
-import { isHeldForHarm, isHeldForOutage, isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
+import { awaitsRecovery, isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
+import { displace, sharesRoute } from "./displace.ts"
 import { endBisectionTest } from "./end-bisection-test.ts"
 import { cannotRollBack } from "./hold.ts"
 import { fallbackPool } from "./rollback.ts"
@@ -52,28 +55,39 @@ export function leaveWithdrawn(draft: Draft): void {
 }
 
 /**
- * Replaces a rollout that is halted, is held for harm or an outage, or never got traffic by a newer release. A first
- * release that serves alone stays until the newer one takes over.
+ * Replaces a rollout that is stuck by the release `newer`, or else by a change of the configuration. A release that
+ * cannot give its users back keeps them until the newer one takes over.
  */
-export function yieldToNewer(draft: Draft, rollout: Rollout): void {
+export function yieldToNewer(draft: Draft, rollout: Rollout, newer?: ReleaseId): void {
   const { number, region } = rollout
   if (!isOpen(rollout)) return
   if (rollout.purpose === "bisect")
     return endBisectionTest(draft, rollout, "skipped", "superseded by a newer release")
-  if (isHeldForHarm(rollout) && cannotRollBack(draft, rollout)) {
-    const because = "a newer release is waiting, and this one cannot be rolled back"
-    return draft.conclude({ type: "hold-ended", rollout: number, because }, because)
-  }
-  const isStuck =
-    isHalted(rollout) || isHeldForHarm(rollout) || isHeldForOutage(rollout) || neverArrived(draft, rollout)
-  if (cannotRollBack(draft, rollout) || !isStuck) return
   if (blockerOf(draft, "prepare", { region, policy: rollout.policy })) return
   const because = "superseded by a newer release"
+  if (cannotRollBack(draft, rollout)) {
+    if (newer === undefined || !(isStuck(rollout) || isInDoubt(rollout))) return
+    if (isLeaving(rollout)) return supersede(draft, rollout, because)
+    return sharesRoute(draft, rollout)
+      ? displace(draft, rollout, newer)
+      : keepAsStopgap(draft, rollout, because)
+  }
+  if (!isStuck(rollout) && !neverArrived(draft, rollout)) return
   if (isHalted(rollout)) revertConfiguration(draft, rollout, true)
   const serves = (draft.region(region)?.weights[number] ?? 0) > 0
   if (rollout.from !== undefined || !serves) return supersede(draft, rollout, because)
   keepAsStopgap(draft, rollout, because)
 }
+
+const isStuck = ({ phase }: Rollout): boolean =>
+  phase.name === "holding" && (phase.hold.why === "halted" || awaitsRecovery(phase.hold))
+
+/** Of the two decisions that such a hold asks for, one gives the release more users, and the other is a rollback. */
+const isInDoubt = ({ phase }: Rollout): boolean =>
+  phase.name === "holding" &&
+  (phase.hold.why === "unsure" ||
+    phase.hold.weight === "zero" ||
+    (phase.hold.proposal !== undefined && phase.hold.proposal !== "advance"))
 
 /** Ends a rollout that cannot give its traffic back. Its release is not promoted, and is no rollback target. */
 export function keepAsStopgap(draft: Draft, { number }: Rollout, because: string): void {

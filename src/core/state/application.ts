@@ -22,7 +22,7 @@ import type { Alert } from "./alerts.ts"
 import type { Exploration } from "./exploration.ts"
 import type { External } from "./external.ts"
 import type { BridgeJob, KeptSnapshot, SnapshotRestore, UncertainRestore } from "./migration-trial.ts"
-import type { Rollout, TestRun } from "./rollout.ts"
+import type { Phase, Rollout, TestRun } from "./rollout.ts"
 import type { ScheduleState } from "./schedules.ts"
 import type { RegionService } from "./services.ts"
 
@@ -200,6 +200,7 @@ export type Commit = {
   readonly files: number
   /** Whether it touches a file that the policy calls irreversible. */
   readonly irreversible: boolean
+  readonly irreversibleFile?: string | undefined
   /** Whether it changes what is installed, by a lock file. */
   readonly dependencies?: boolean | undefined
   /** Its changes to shared data; absent: none. */
@@ -325,6 +326,7 @@ export type Region = {
   readonly kept: readonly RolloutNumber[]
   /** The rollout that is queued or in progress. */
   readonly active: RolloutNumber | undefined
+  readonly displaced?: Displaced | undefined
   readonly instances: Readonly<Record<InstanceId, Instance>>
   readonly groups?: Readonly<Record<GroupId, Group>> | undefined
   readonly nextSerial: number
@@ -339,6 +341,14 @@ export type Region = {
   readonly failures?: readonly PlannedFailure[] | undefined
   /** The region was removed, and disappears when its last instance stops. */
   readonly removed?: boolean | undefined
+}
+
+/** A held rollout that cannot be rolled back, and whose pool keeps its users until a newer release takes them over. */
+export type Displaced = {
+  readonly pool: RolloutNumber
+  /** Its share of the traffic, from 0 to 1. */
+  readonly weight: number
+  readonly phase: Extract<Phase, { name: "holding" }>
 }
 
 /** `origin`: the rollout in which the release first served, which is its place in the history. */
@@ -472,7 +482,9 @@ export type DrillResult = {
 
 export type Lock = {
   readonly id: number
-  readonly scope: { readonly kind: "app" } | { readonly kind: "region"; readonly region: RegionName }
+  readonly scope: /** `onlyProduction`: a fix is still tested in the other regions. */
+    | { readonly kind: "app"; readonly onlyProduction?: true }
+    | { readonly kind: "region"; readonly region: RegionName }
   readonly at: Instant
   readonly by: string
   readonly because: string

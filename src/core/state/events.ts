@@ -114,6 +114,8 @@ export type Event =
       readonly committedAt: Instant
       readonly files: number
       readonly irreversible: boolean
+      /** The first such file. */
+      readonly irreversibleFile?: string
       readonly dependencies?: true | undefined
       readonly migrations?: Migrations | undefined
       readonly skipped?: SkipCause | undefined
@@ -288,7 +290,15 @@ export type Event =
     }
   | { readonly type: "gate-rejected"; readonly rollout: RolloutNumber; readonly reason: string }
   | { readonly type: "gate-expired"; readonly rollout: RolloutNumber }
-  | { readonly type: "rollout-superseded"; readonly rollout: RolloutNumber; readonly supersededBy: ReleaseId }
+  | {
+      readonly type: "rollout-superseded"
+      readonly rollout: RolloutNumber
+      readonly supersededBy: ReleaseId
+      /** It is displaced: its pool keeps this share of the traffic until the next rollout takes it over. */
+      readonly keepsWeight?: number
+    }
+  /** A displaced rollout is held again as it was. */
+  | { readonly type: "rollout-reinstated"; readonly rollout: RolloutNumber }
   /** The rollout waits for capacity before its first instance is started. */
   | {
       readonly type: "capacity-lacking"

@@ -9,11 +9,15 @@ import type { Rollout } from "./rollout.ts"
 export const placesOf = ({ regions, drill }: Application): readonly Region[] =>
   drill ? [...regions, drill.place] : regions
 
-/** The pools of a region that serve, are being rolled out, are kept, or still have instances. */
-export const poolsIn = (region: Region): readonly RolloutNumber[] =>
-  [region.stable, region.active, ...region.kept, ...runningIn(region).map(({ pool }) => pool)].filter(
-    (pool) => pool !== undefined,
-  )
+/** The pools of a region that serve, are being rolled out, or are kept. */
+export const wantedPools = ({ stable, active, displaced, kept }: Region): readonly RolloutNumber[] =>
+  [stable, active, displaced?.pool, ...kept].filter((pool) => pool !== undefined)
+
+/** The wanted pools of a region, and those that still have instances. */
+export const poolsIn = (region: Region): readonly RolloutNumber[] => [
+  ...wantedPools(region),
+  ...runningIn(region).map(({ pool }) => pool),
+]
 
 export const groupsIn = ({ groups }: Region): readonly Group[] => (groups ? Object.values(groups) : [])
 
@@ -75,6 +79,9 @@ export const keepsCommit = (
 
 export const activeIn = ({ rollouts }: Application, { active }: Region): Rollout | undefined =>
   active === undefined ? undefined : rollouts[active]
+
+export const displacedIn = ({ rollouts }: Application, { displaced }: Region): Rollout | undefined =>
+  displaced && rollouts[displaced.pool]
 
 /** The newest rollout that has left the queue of a region, whatever became of it. */
 export const lastStartedIn = ({ rollouts }: Application, region: RegionName): Rollout | undefined =>

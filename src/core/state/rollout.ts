@@ -70,6 +70,8 @@ type Plan = {
   /** The policy at the release's commit. A later policy applies to the next rollout only. */
   readonly policy: Policy
   readonly queuedAt: Instant
+  /** The first of the displaced rollouts before it, whose assignment of users it continues. */
+  readonly continues?: RolloutNumber | undefined
 }
 
 type Progress = {
@@ -199,7 +201,7 @@ export type Phase =
   /** Inconclusive: traffic was rolled back, and nothing is quarantined or locked. */
   | { readonly name: "not-proven"; readonly at: Instant; readonly because: string }
   | { readonly name: "rollback-failed"; readonly at: Instant; readonly because: string }
-  /** `wasHalted`: a check in the queue had halted it. */
+  /** `wasHalted`: a check in the queue had halted it, or it was displaced. */
   | { readonly name: "superseded"; readonly at: Instant; readonly by: ReleaseId; readonly wasHalted?: true }
   | { readonly name: "cancelled"; readonly at: Instant; readonly by: string; readonly because: string }
 

@@ -2,10 +2,11 @@ import { ofKind } from "../conditions/condition.ts"
 import { groupOf } from "../instances/groups.ts"
 import { changedKeys, changesBetween, commitOf } from "../model/configuration.ts"
 import { shortCommit } from "../model/ids.ts"
+import { describeIrreversibleChange } from "../releases/irreversible-change.ts"
 import { awaitsRollbackBudget } from "../rollout/hold.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
-import { keepsCommit, stableIn } from "../state/places.ts"
+import { activeIn, displacedIn, keepsCommit, stableIn } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import { configurationBase, isSound, newestCommit, releaseOf } from "../state/soundness.ts"
 import { clause, type Description, joinSentences, type Situation } from "./description.ts"
@@ -21,6 +22,7 @@ export function notesOn(situation: Situation, headline: Description): readonly s
   const running = headline.coversReleaseCommand ? undefined : runningReleaseCommand(situation)
   return [
     ...(running ? [joinSentences([running.sentence, running.action])] : []),
+    ...displacedReleases(app),
     ...pendingRollbacks(app),
     ...revertedSettings(app),
     ...failedHooks(app),
@@ -33,6 +35,14 @@ export function notesOn(situation: Situation, headline: Description): readonly s
     ...ofKind(conditions, "certificate-expiring", "sticky-address-shared").map(({ message }) => message),
   ].map((note) => `${clause(note)}.`)
 }
+
+const displacedReleases = (app: Application): readonly string[] =>
+  app.regions.flatMap((region) => {
+    const [rollout, successor] = [displacedIn(app, region), activeIn(app, region)]
+    return rollout && successor
+      ? `${shortCommit(rollout.release)} keeps ${region.weights[rollout.number] ?? 0}% of the traffic in ${region.name} until ${shortCommit(successor.release)} takes it over, because ${describeIrreversibleChange(app, rollout)}`
+      : []
+  })
 
 const pendingRollbacks = (app: Application): readonly string[] =>
   activeRollouts(app)

@@ -1,6 +1,8 @@
+import { locksRegion } from "../conditions/blockers.ts"
 import { ofKind } from "../conditions/condition.ts"
 import { rollbackLabel } from "../external/describe.ts"
 import { canRollBack, lockedAnalysis } from "../external/rollback.ts"
+import { commitOf } from "../model/configuration.ts"
 import { shortCommit } from "../model/ids.ts"
 import { addAgain } from "../operations/remove.ts"
 import { recoveryAdvice, whyBehind } from "../operations/stale-journal.ts"
@@ -9,6 +11,7 @@ import type { Application, Lock } from "../state/application.ts"
 import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
 import { placesOf, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { blockOf } from "../state/soundness.ts"
 import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
 import { acceptable, activeRollouts } from "./operator-actions.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
@@ -81,25 +84,48 @@ export function locked(situation: Situation): Description | undefined {
       ? acceptable(app, [{ type: "rollback", rollout: rollout.number, reason: "WHY" }], at)
       : []
   const accept = rollout && acceptAdvice(app, rollout)
-  const isStopped = app.regions.some((region) => region.maintenance || mustNotWrite(app, region.name))
+  const isAffected = app.regions.some(
+    (region) => region.maintenance || region.displaced || mustNotWrite(app, region.name),
+  )
   const first = accept ? `${accept}. Otherwise` : "Review the change, then"
   const steps = joinSentences([
     `${first} unlock with a reason: ${unlockCommand(app, lock)}`,
     ...takeOffline.map(
       (command) => `To take the region offline instead, run: ${commandLine(app.app, command)}`,
     ),
-    "You can then deploy a fix.",
+    fixOutlook(situation, lock, rollout),
   ])
   return {
     sentence,
     action: joinSentences([
-      exposure ?? (isStopped ? undefined : `Traffic is safe: ${inProduction(app)}`),
+      exposure ?? (isAffected ? undefined : `Traffic is safe: ${inProduction(app)}`),
       steps,
     ]),
     // Beside a more urgent state, traffic may not be safe.
     reminder: joinSentences([sentence, exposure, steps]),
     rollout: lock.rollout,
   }
+}
+
+/** How far a fix has come, or will come before the lock is released. */
+function fixOutlook({ app, conditions }: Situation, lock: Lock, failed: Rollout | undefined): string {
+  const open = app.regions.filter(({ name }) => !locksRegion(app, lock, name))
+  const orderOf = ({ release }: Rollout): number => app.releases[release]?.order ?? 0
+  const newer = Object.values(app.rollouts).findLast(
+    (one) => failed && orderOf(one) > orderOf(failed) && open.some(({ name }) => name === one.region),
+  )
+  if (
+    newer &&
+    commitOf(newer.release) !== commitOf(failed?.release ?? "") &&
+    !blockOf(app, { id: newer.release })
+  )
+    return newer.phase.name === "succeeded"
+      ? `${shortCommit(newer.release)} has passed ${newer.region}, and continues once the lock is released.`
+      : `Meanwhile, ${describeRollout(app, newer, conditions)}`
+  const [first] = open
+  return first && first === app.regions[0]
+    ? `A fix that you push is tested in ${first.name} now, and continues once the lock is released.`
+    : "A fix that you push is deployed once the lock is released."
 }
 
 /** Says so if the release that caused a lock still serves users. */

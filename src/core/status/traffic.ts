@@ -5,7 +5,7 @@ import { errorVerdict } from "../rollout/failing-baseline.ts"
 import { awaitsRollbackBudget } from "../rollout/hold.ts"
 import { explainQueueHalt, pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application, Region } from "../state/application.ts"
-import { activeIn, productionRegions, stableIn } from "../state/places.ts"
+import { activeIn, displacedIn, productionRegions, stableIn } from "../state/places.ts"
 import { proposedStop } from "../state/proposal.ts"
 import { isOpen, terminal, underway } from "../state/rollout.ts"
 import { crashLoopOf } from "./crash-loops.ts"
@@ -90,7 +90,9 @@ function recentRollback({ app, at }: Situation, region: Region): Description | u
 }
 
 function blameServingRelease({ app, at }: Situation, region: Region, summary: string): Description {
-  const serving = activeIn(app, region)?.hadTraffic ? region.active : (region.stable ?? region.active)
+  const serving = activeIn(app, region)?.hadTraffic
+    ? region.active
+    : (region.displaced?.pool ?? region.stable ?? region.active)
   const rollout = app.rollouts[serving ?? 0]
   const role = region.stable === undefined || serving === region.stable ? "live" : "being rolled out"
   return {
@@ -142,7 +144,10 @@ function failingSide(situation: Situation, region: Region): Description | undefi
   const { app } = situation
   const [active, stable] = [activeIn(app, region), stableIn(app, region)]
   if (!active || !stable) return undefined
-  const [next, previous] = [shortCommit(active.release), shortCommit(stable.release)]
+  const [next, previous] = [
+    shortCommit(active.release),
+    shortCommit((displacedIn(app, region) ?? stable).release),
+  ]
   const target = `${app.app}#${active.number}`
   if (!isOpen(active) && !terminal(active.phase) && active.hadTraffic)
     return {

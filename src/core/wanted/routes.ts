@@ -93,7 +93,7 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
     route: routeName(app.app, region.name),
     ...addresses,
     ...(policy.platform && { platform: policy.platform }),
-    salt: `${app.app}/${region.name}/${region.active ?? region.stable ?? 0}`,
+    salt: `${app.app}/${region.name}/${activeIn(app, region)?.continues ?? region.active ?? region.stable ?? 0}`,
     sticky,
     ...(affinity && { affinity }),
     ...(sessions && { sessions }),
@@ -203,11 +203,12 @@ function skewOf(app: Application, region: Region, { policy }: Rollout): Pick<Rou
 
 /** The pool of the first users: the candidate, while both pools have a share of the traffic. */
 function poolOfFirst(
-  { stable, active }: Region,
+  { stable, active, displaced }: Region,
   weights: Readonly<Record<number, number>>,
 ): string | undefined {
-  if (stable === undefined || active === undefined || active === stable) return undefined
-  return (weights[active] ?? 0) > 0 && (weights[stable] ?? 0) > 0 ? poolName(active) : undefined
+  const hasShare = (pool: number | undefined): boolean => (weights[pool ?? 0] ?? 0) > 0
+  const candidate = [active, displaced?.pool].find(hasShare)
+  return candidate !== undefined && candidate !== stable && hasShare(stable) ? poolName(candidate) : undefined
 }
 
 function protocolOf(rollout: Rollout | undefined): Pick<PoolSpec, "protocol"> {

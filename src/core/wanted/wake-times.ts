@@ -12,7 +12,7 @@ import { scheduleTimes } from "../operations/scheduled-commands.ts"
 import { contractWait } from "../releases/migrations.ts"
 import { queuedChecks } from "../rollout/queued-checks.ts"
 import type { Application } from "../state/application.ts"
-import { activeRollouts, groupsIn } from "../state/places.ts"
+import { activeRollouts, groupsIn, wantedPools } from "../state/places.ts"
 import { restartAt } from "../state/restarts.ts"
 import { regionPolicy, terminal } from "../state/rollout.ts"
 import { suspicionTimes } from "../watch/follow-watch.ts"
@@ -41,9 +41,7 @@ export function wakeTimes(app: Application, now: Instant): readonly Instant[] {
     for (const window of rollout.policy.freeze) times.push(...freezeChanges(window, now))
   }
   for (const region of app.regions) {
-    const pools = [region.stable, region.active, ...region.kept].flatMap(
-      (pool = 0) => app.rollouts[pool] ?? [],
-    )
+    const pools = wantedPools(region).flatMap((pool) => app.rollouts[pool] ?? [])
     const restarts = pools.flatMap((pool) => [
       ...Object.keys(pool.restarts ?? {}).map((type) => restartAt(pool, type)),
       keptPoolRestartsAt(app, region, pool),

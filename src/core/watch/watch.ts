@@ -39,7 +39,7 @@ function endOfLaterRollout(app: Application, { region, number }: Rollout): Insta
 
 /** The release in progress if it is compared, or else the stable one. A queued release ends nothing. */
 export function latestIn(app: Application, region: Region): Rollout | undefined {
-  if (app.removed || app.ahead || region.restore) return undefined
+  if (app.removed || app.ahead || region.restore || region.displaced) return undefined
   const active = activeIn(app, region)
   if (active && active.phase.name !== "queued")
     return isOpen(active) && regionPolicy(active).compare ? active : undefined

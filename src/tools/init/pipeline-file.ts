@@ -83,6 +83,7 @@ export function pipelineFile(given: Described): string {
       Object.entries(described.notify ?? {}).map(([channel, to]) => `- { ${channel}: ${to} }`),
       "their URLs are stored on the server",
     ),
+    hasSandbox(described) && "lock: { scope: production }   # a fix is tested in the sandbox during a lock",
     ...section("regions", regionLines(described)),
     ...(described.leftOut?.length ? [`# Left out of ${commented(described.by ?? "")}`] : []),
     ...(described.leftOut ?? []).map((part) => `# - ${commented(part)}`),
@@ -190,20 +191,15 @@ function exploreLines({ explore }: Described): Lines {
     : [`explore:   ${comment}`, ...lines.map((line) => `  ${line}`)]
 }
 
-function regionLines({
-  ports: [sandbox, production],
-  start,
-  worker,
-  singleton,
-  readsForwardedFor,
-  services = [],
-  paths = [],
-  app,
-  sibling,
-  host,
-}: Described): Lines {
+const sharesDatabase = ({ services = [] }: Described): boolean => services.some(({ isFixed }) => isFixed)
+
+const hasSandbox = (described: Described): boolean =>
+  !described.worker && described.singleton?.scope !== "server" && !sharesDatabase(described)
+
+function regionLines(described: Described): Lines {
+  const { ports, start, worker, singleton, readsForwardedFor, paths = [], app, sibling, host } = described
+  const [sandbox, production] = ports
   if (worker) return [`- { name: production${worker.isSingleton ? ", strategy: recreate" : ""} }`]
-  const sharesDatabase = services.some(({ isFixed }) => isFixed)
   const placement = singleton ? ", strategy: recreate" : isStatic({ start }) ? "" : ", sticky: sessions"
   const forwarded = paths.map((path) => {
     const other = name(applicationBehind(path, app, sibling))
@@ -215,8 +211,8 @@ function regionLines({
     readsForwardedFor &&
       "# Clients cannot choose their address. Behind a load balancer or CDN, list it in trustedProxies.",
     singleton && `# One instance at a time, because ${commented(singleton.because)}.`,
-    sharesDatabase && "# No sandbox, because it would use production's database.",
-    singleton?.scope !== "server" && !sharesDatabase && `- { name: sandbox, listen: ${sandbox}${keys} }`,
+    sharesDatabase(described) && "# No sandbox, because it would use production's database.",
+    hasSandbox(described) && `- { name: sandbox, listen: ${sandbox}${keys} }`,
     `- { name: production, ${host ? `host: ${quoted(host)}, ` : ""}listen: ${production}, size: ${singleton ? 1 : 2}${keys} }   # add gate: button to require an approval`,
   ]
 }

@@ -1,0 +1,279 @@
+import { describe, expect, it } from "vitest"
+import { servicesPolicy } from "../../config/services.ts"
+import { active, oneRegion, release, served } from "../../testing/core-scenarios.ts"
+import { verdict } from "../../testing/core-world.ts"
+import { statusOf } from "../status/status.ts"
+
+const [minute, hour] = [60_000, 3_600_000]
+const worker = { name: "worker", start: "node worker.js", size: 1 }
+
+const watched = (more = {}, region = {}) =>
+  oneRegion(
+    { signals: { enabled: [], history: true, accept: [] }, keepFor: hour, processes: [worker], ...more },
+    { watch: 12 * hour, ...region },
+  )
+
+/** b2 has just been promoted, after a1 has served for five minutes. */
+function promoted(policy = watched(), changed = undefined) {
+  const world = served(policy)
+  world.turn(5 * minute)
+  release(world, "b2", policy, changed)
+  return world
+}
+
+const instancesOf = (world, commit, type) =>
+  world.instances("prod").filter(({ release: id, process = "web", state, retired }) => {
+    return id.startsWith(commit) && process === type && state === "ready" && !retired
+  })
+
+function crashAll(world, commit, type, code = 1) {
+  for (const { id } of instancesOf(world, commit, type)) world.crash(id, code)
+  world.settle()
+}
+
+/** Returns the number of rounds after which b2 was quarantined. */
+function crashEvery(world, period, rounds, type = "web", code = 1) {
+  for (let round = 1; round <= rounds; round++) {
+    world.turn(period)
+    crashAll(world, "b2", type, code)
+    if (Object.keys(world.state.quarantine).length > 0) return round
+  }
+  return undefined
+}
+
+const status = (world) => statusOf({ app: world.state, conditions: [], at: world.now })
+const outcome = (world) => [world.stableRelease("prod").slice(0, 2), world.state.locks.length]
+
+describe("a live release whose crashes recur", () => {
+  it.each([
+    ["web", 0.5],
+    ["web", 2],
+    ["web", 10],
+    ["worker", 0.5],
+    ["worker", 2],
+    ["worker", 10],
+  ])("is rolled back in the third round: %s, every %d minutes", (type, minutes) => {
+    const world = promoted()
+    // Young instances have not shown yet that the release can work.
+    const period = minutes < 1 ? 0 : minutes * minute
+    for (const { id } of minutes < 1 ? instancesOf(world, "b2", type) : [])
+      world.dispatch({ type: "replace-instance", instance: id, reason: "test" })
+    world.settle()
+    expect(crashEvery(world, period, 5, type)).toBe(3)
+    expect(outcome(world)).toEqual(["a1", 1])
+    expect(status(world).sentence).toMatch(/crashed in 3 rounds within .*, and earlier releases had none in/)
+  })
+
+  it.each([
+    ["a single instance", watched({}, { strategy: "recreate", size: 1 }), 0],
+    ["a predecessor that has stopped", watched(), 2 * hour],
+  ])("returns to the stored artifact with %s, and spends the budget", (_, policy, later) => {
+    const world = promoted(policy)
+    world.turn(later)
+    world.settle()
+    expect(instancesOf(world, "a1", "web")).toEqual([])
+    expect(crashEvery(world, 2 * minute, 5)).toBe(3)
+    world.settle()
+    expect(outcome(world)).toEqual(["a1", 1])
+    expect(world.state.automaticRollbacks).toHaveLength(1)
+  })
+
+  it("is found at longer intervals beside a long, clean record", () => {
+    const world = served(watched())
+    world.turn(24 * hour)
+    release(world, "b2", watched())
+    expect(crashEvery(world, hour, 11)).toBe(7)
+  })
+
+  it("is found beside a predecessor that crashed far less often", () => {
+    const world = served(watched())
+    for (let i = 0; i < 24; i++) {
+      world.turn(hour)
+      crashAll(world, "a1", "web")
+    }
+    release(world, "b2", watched())
+    expect(crashEvery(world, 2 * minute, 10)).toBeLessThanOrEqual(5)
+  })
+
+  it.each([
+    ["its changes are irreversible", watched(), ["db/migrate/1.sql"]],
+    [
+      "autonomy.rollback is not auto",
+      watched({ autonomy: { advance: "auto", halt: "auto", rollback: "manual", regions: {} } }),
+    ],
+    [
+      "may not fit the data",
+      watched(
+        {
+          releaseCommand: { command: "migrate", timeout: minute },
+          rollback: { irreversible: [], scope: "production" },
+        },
+        { strategy: "recreate", size: 1 },
+      ),
+    ],
+  ])("is reported once, with the reason why it stays: %s", (reason, policy, changed) => {
+    const world = promoted(policy, changed)
+    expect(crashEvery(world, 2 * minute, 6)).toBeUndefined()
+    expect(world.events.filter(({ event }) => event.type === "harm-reported")).toHaveLength(1)
+    expect(status(world)).toMatchObject({ name: "Degraded", tone: "bad" })
+    expect(status(world).sentence).toMatch(new RegExp(`It was not rolled back, because .*${reason}`))
+    world.turn(13 * minute)
+    expect(status(world).name).toBe("Healthy")
+  })
+
+  it("is rolled back once the kill switch is lifted", () => {
+    const world = promoted()
+    world.limits = { killed: "the kill switch is set" }
+    expect(crashEvery(world, 2 * minute, 3)).toBeUndefined()
+    world.limits = {}
+    world.settle()
+    expect(outcome(world)).toEqual(["a1", 1])
+  })
+
+  it("stays if an operator dismisses the report, or the commit accepts its crashes", () => {
+    const world = promoted()
+    world.limits = { killed: "the kill switch is set" }
+    crashEvery(world, 2 * minute, 3)
+    world.dispatch({ type: "resume", rollout: 2, reason: "it restarts itself" })
+    world.limits = {}
+    expect(crashEvery(world, 2 * minute, 6)).toBeUndefined()
+    const accepting = promoted(watched({ signals: { enabled: [], history: true, accept: ["crashes"] } }))
+    expect(crashEvery(accepting, 2 * minute, 6)).toBeUndefined()
+  })
+})
+
+const withDatabase = (policy) => ({
+  ...policy,
+  run: { ...policy.run, ...servicesPolicy({ db: "postgresql:17" }) },
+})
+
+/** Every process crashes, and the worker keeps crashing for as long as the database is away. */
+function outage(world, length, whileDown = () => {}) {
+  const end = world.now + length
+  crashAll(world, "b2", "web")
+  whileDown()
+  while (world.now < end) {
+    for (const { id } of instancesOf(world, "b2", "worker")) world.crash(id)
+    world.turn()
+  }
+  world.services.problem = undefined
+  world.settle()
+}
+
+describe("a good release stays", () => {
+  it("after all of its processes were killed twice", () => {
+    const world = promoted(watched({}, { size: 4 }))
+    for (let i = 0; i < 2; i++) {
+      world.turn(2 * minute)
+      crashAll(world, "b2", "web")
+      crashAll(world, "b2", "worker")
+    }
+    expect(outcome(world)).toEqual(["b2", 0])
+  })
+
+  it("when one incident ends its instances minutes apart", () => {
+    const world = promoted(watched({}, { size: 4 }))
+    for (const { id } of instancesOf(world, "b2", "web")) {
+      world.crash(id)
+      world.turn(2 * minute)
+      world.settle()
+    }
+    expect(outcome(world)).toEqual(["b2", 0])
+  })
+
+  it("through a long outage of an external database, in which its worker is in a crash loop", () => {
+    const world = promoted()
+    world.turn(2 * minute)
+    outage(world, 10 * minute)
+    expect(world.state.rollouts[2].restarts.worker.total).toBeGreaterThan(10)
+    expect(outcome(world)).toEqual(["b2", 0])
+  })
+
+  it("when its own database keeps restarting", () => {
+    const world = promoted(withDatabase(watched()))
+    for (let i = 0; i < 5; i++) {
+      world.turn(2 * minute)
+      outage(world, 15_000, () => {
+        world.services.problem = "it exited"
+      })
+    }
+    expect(outcome(world)).toEqual(["b2", 0])
+  })
+
+  it("when the kept release crashes at the same times", () => {
+    const world = promoted()
+    for (let i = 0; i < 5; i++) {
+      world.turn(2 * minute)
+      for (const commit of i % 2 ? ["a1", "b2"] : ["b2", "a1"]) crashAll(world, commit, "web")
+    }
+    expect(outcome(world)).toEqual(["b2", 0])
+  })
+
+  it.each([0, 143])("when its worker keeps exiting on purpose, with code %i", (code) => {
+    expect(crashEvery(promoted(), 2 * minute, 20, "worker", code)).toBeUndefined()
+  })
+
+  it.each([5 * minute, 90 * minute, 24 * hour])(
+    "when it has always crashed once an hour, with a record of %i ms",
+    (record) => {
+      const world = served(watched())
+      for (let left = record; left > 0; left -= hour) {
+        world.turn(Math.min(left, hour))
+        if (left >= hour) crashAll(world, "a1", "web")
+      }
+      release(world, "b2", watched())
+      expect(crashEvery(world, hour, 12)).toBeUndefined()
+    },
+  )
+
+  it("when it crashes as often as the releases before its short-lived predecessor", () => {
+    const world = served(watched())
+    for (let i = 0; i < 12; i++) {
+      world.turn(10 * minute)
+      crashAll(world, "a1", "web")
+    }
+    release(world, "f0", watched())
+    release(world, "b2", watched())
+    expect(crashEvery(world, 10 * minute, 70)).toBeUndefined()
+  })
+})
+
+describe("during its rollout, a good release outlasts", () => {
+  function baking(policy) {
+    const world = served(policy)
+    world.push("b2", policy)
+    world.settle()
+    world.evaluate([verdict("ok", true)])
+    world.settle()
+    world.turn(90_000)
+    expect(active(world, "prod").phase.name).toBe("baking")
+    return world
+  }
+
+  it.each([
+    ["a restart of an external database", watched(), 10_000, undefined],
+    ["a longer outage of its own database", withDatabase(watched()), 50_000, "it exited"],
+  ])("%s", (_, policy, length, problem) => {
+    const world = baking(policy)
+    outage(world, length, () => {
+      world.services.problem = problem
+    })
+    world.turn(minute)
+    world.allTheWay()
+    expect(outcome(world)).toEqual(["b2", 0])
+  })
+
+  it("the exits of an application that is only a worker", () => {
+    const { run } = watched()
+    const world = baking(watched({ run: { ...run, health: { ...run.health, runs: true } } }))
+    crashEvery(world, 20_000, 4, "web", 0)
+    world.allTheWay()
+    expect(outcome(world)).toEqual(["b2", 0])
+  })
+
+  it("but not a crash loop of its worker that lasts", () => {
+    const world = baking(watched())
+    outage(world, 70_000)
+    expect(outcome(world)).toEqual(["a1", 1])
+  })
+})

@@ -1,3 +1,4 @@
+import { withAdvisedOperator } from "./advised-operator.ts"
 import { dataStoryOf } from "./data-stories.ts"
 import { generateWithHistory, referenceAt } from "./generate-history.ts"
 import { Chance } from "./random.ts"
@@ -19,6 +20,11 @@ const lateErrors = (after: number): ScenarioEvent => ({
 
 export const stories = {
   release: (nature: Nature): Story => ({ releases: [release(nature)], happenings: [] }),
+  /** The owner has marked the commit's files as irreversible. */
+  irreversible: (nature: Nature): Story => ({
+    releases: [{ ...release(nature), irreversible: true }],
+    happenings: [],
+  }),
   lateErrors: (): Story => ({ releases: [release("good")], happenings: [lateErrors(rolloutTime)] }),
   /** A client keeps sending the key that a rotation has revoked. */
   rotation: (): Story => ({
@@ -56,6 +62,8 @@ const natures: readonly Nature[] = [
   "fails-late",
   "harms-with-traffic",
   "crashes",
+  "crashes-later",
+  "crashes-later",
 ]
 
 /** A scenario with the file that `init` writes: a story, and the faults of the same seed's world with history. */
@@ -79,7 +87,8 @@ export function generateWithDefaults(seed: number): Scenario {
   )
   // An agent cannot copy the data of instances that run on a platform.
   const managed = faulty.managed && !apps[0]?.init?.traits.includes("copies")
-  return { ...faulty, managed, apps, happenings, calmFrom: Math.max(calmFrom, faulty.calmFrom) }
+  const scenario = { ...faulty, managed, apps, happenings, calmFrom: Math.max(calmFrom, faulty.calmFrom) }
+  return chance.chance("follows advice", 0.3) ? withAdvisedOperator(scenario) : scenario
 }
 
 /** A project that has what the story needs, and other traits by chance. */

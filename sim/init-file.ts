@@ -67,6 +67,8 @@ export function initFile(plan: AppPlan, { traits, hasSchedule }: InitPlan, notif
   }
   file.regions.push(...(plan.secondRegion ? [first, second] : [production]))
   if (hasSchedule) file.processes = { ...file.processes, report: { start: "report", schedule: "* * * * *" } }
+  if (plan.releases.some(({ irreversible }) => irreversible))
+    file.rollback = { irreversible: ["db/migrate/**"] }
   return stringify({ ...file, notify })
 }
 

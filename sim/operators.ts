@@ -5,6 +5,7 @@ import type { Application } from "../src/core/state/application.ts"
 import type { Command } from "../src/core/state/input.ts"
 import { queueHaltOf, type Rollout, terminal } from "../src/core/state/rollout.ts"
 import { usageSuspicionOf } from "../src/core/state/suspicion.ts"
+import { advisedCommand } from "./advised-operator.ts"
 import type { Cluster } from "./cluster.ts"
 import { acceptance, dataCommandFor } from "./data-operators.ts"
 import { epoch } from "./policy.ts"
@@ -199,6 +200,16 @@ function attend(cluster: Cluster, state: Application, round: number): void {
   const send = (command: Command, label: string): void =>
     submit(cluster, state.app, command, "Mira", `duty-${round}-${label}`, cluster.planes.length - 1)
   const calm = isCalm(cluster)
+  if (calm && cluster.scenario.followsAdvice) {
+    cluster.source.pushFixes()
+    const advised = advisedCommand(cluster, state)
+    // Whoever deploys a release may count as its author, and could not approve it.
+    const by = advised?.type === "deploy" || advised?.type === "retry" ? "operator-2" : "Mira"
+    return (
+      advised &&
+      submit(cluster, state.app, advised, by, `duty-${round}-advice-${state.app}`, cluster.planes.length - 1)
+    )
+  }
   const reason = "looked at it"
   if (calm && isGone(state))
     send({ type: "add-app", source: { url: state.app, branch: "main" } }, "add-again")

@@ -4,6 +4,7 @@ import { scheduleClients } from "./clients.ts"
 import { Cluster } from "./cluster.ts"
 import { type Faults, type Fired, RandomFaults } from "./faults.ts"
 import { scheduleOperators, submit } from "./operators.ts"
+import { scheduleRecurringCrashes } from "./recurring-crashes.ts"
 import { hasHistory, type Scenario } from "./scenario.ts"
 import { scheduleEvents } from "./scenario-events.ts"
 import { scheduleSharedHarm } from "./shared-harm.ts"
@@ -36,6 +37,7 @@ function patienceOf(scenario: Scenario): number {
   const fates = Object.values(scenario.apps[0]?.init?.fates ?? {}).flat()
   return (
     (hasHistory(scenario) ? 3_600_000 : 300_000) +
+    6 * (scenario.apps[0]?.history?.crashesAfter ?? 0) +
     fates.filter((fate) => fate === "silent").length * longestJob
   )
 }
@@ -86,6 +88,7 @@ export async function run(
       scheduleEvents(cluster)
       scheduleOperators(cluster)
       if (hasHistory(scenario)) scheduleSharedHarm(cluster)
+      scheduleRecurringCrashes(cluster)
       const returnAt = scenario.apps[0]?.init?.clientsReturnAt
       if (returnAt !== undefined) scheduleClients(cluster, returnAt)
       options.also?.(cluster)

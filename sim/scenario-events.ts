@@ -36,7 +36,7 @@ function awaitMoment(
   const { check, scenario, timeline, afterAppend } = cluster
   const look = (): void => {
     const state = check.log.state(scenario.apps[0]?.name ?? "")
-    if (!state || !moments[moment](state)) return
+    if (!state || cluster.source.hasFixes || !moments[moment](state)) return
     afterAppend.delete(look)
     timeline.in(after, happen)
     cluster.calmFrom = Math.max(cluster.calmFrom, timeline.now + after + forMs + aftermath)

@@ -19,6 +19,8 @@ export type Scenario = {
   readonly calmFrom: number
   /** The longest random fault of a call, in virtual milliseconds; absent: 20 s, that of a late copy. */
   readonly longestFault?: number | undefined
+  /** After the last fault, the operators run only commands that the status prints. */
+  readonly followsAdvice?: boolean | undefined
 }
 
 /** A small world: one application with a good first release that serves, and a second one that comes later. */
@@ -143,6 +145,8 @@ export type HistoryPlan = {
   readonly errorRate: number
   /** The length of the watch after a rollout; absent: 15 minutes. */
   readonly watch?: number | undefined
+  /** The time for which an instance of a release that crashes later runs; absent: two minutes. */
+  readonly crashesAfter?: number | undefined
   /** The action that needs an operator's approval. */
   readonly manual?: "halt" | "rollback" | undefined
 }
@@ -174,6 +178,9 @@ export type Nature =
   | "loses-input"
   | "never-healthy"
   | "crashes"
+  /** Each of its instances crashes after it has run for a while. */
+  | "crashes-later"
+  | "worker-crashes-later"
   | "failing-test"
   | "unbuildable"
 
@@ -188,6 +195,8 @@ export type ReleasePlan = {
   readonly migration?: Migration | undefined
   /** It removes the migration of the commit before it. */
   readonly revertsMigration?: boolean | undefined
+  /** Operators push it after the last fault, whatever its time. It removes every failing migration. */
+  readonly isFix?: boolean | undefined
 }
 
 /** The true effect of a migration. A trial has no finding for `unknown`, but cannot show it to be compatible. */

@@ -19,12 +19,15 @@ export const author = "ana@example.com"
 /** A migration, with the number of the commit that added it. */
 export type NumberedMigration = { readonly commit: number; readonly kind: Migration }
 
+const never = Number.POSITIVE_INFINITY
+
 /** The commit of a release; it never changes. */
 type Pushed = { at: number; readonly commit: SeenCommit }
 
 /** The repositories with the commits pushed so far, and their faults. */
 export class SourceModel {
   lie: "unreachable" | "back" | undefined
+  hasFixes = false
   readonly #plans: ReadonlyMap<string, readonly Pushed[]>
   readonly #natures: ReadonlyMap<CommitId, Nature>
   readonly #migrations: ReadonlyMap<CommitId, readonly NumberedMigration[]>
@@ -48,9 +51,15 @@ export class SourceModel {
   /** Pushes the next commit of each application now. */
   pushEarly(): void {
     for (const commits of this.#plans.values()) {
-      const next = commits.find(({ at }) => at > this.#now())
+      const next = commits.find(({ at }) => at > this.#now() && at !== never)
       if (next) next.at = this.#now()
     }
+  }
+
+  /** Pushes all remaining commits, of which the last ones are fixes. */
+  pushFixes(): void {
+    this.hasFixes = true
+    for (const commit of [...this.#plans.values()].flat()) commit.at = Math.min(commit.at, this.#now())
   }
 
   head(app: string): CommitId {
@@ -95,12 +104,13 @@ export class SourceModel {
 const migrationsIn = (releases: AppPlan["releases"]): readonly NumberedMigration[] =>
   releases.flatMap(({ migration }, commit) => {
     const kind = commit === 0 ? "compatible" : migration
-    return kind && !releases[commit + 1]?.revertsMigration ? { commit, kind } : []
+    const isRemoved = releases[commit + 1]?.revertsMigration || (kind === "failing" && releases.at(-1)?.isFix)
+    return kind && !isRemoved ? { commit, kind } : []
   })
 
 const pushedBy = ({ name, releases }: AppPlan): readonly Pushed[] =>
-  releases.map(({ at, irreversible, service }, n) => ({
-    at,
+  releases.map(({ at, irreversible, service, isFix }, n) => ({
+    at: isFix ? never : at,
     commit: {
       commit: commitId(name, n),
       subject: `change ${n}`,

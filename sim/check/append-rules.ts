@@ -199,7 +199,7 @@ export class AppendRules {
         return
       }
       case "rollout-superseded":
-        if (log.past(stream, event.rollout)?.started)
+        if (log.past(stream, event.rollout)?.started && rollout?.phase.name !== "holding")
           report("I23", `rollout ${event.rollout} was under way when another one took its place`)
         return
       case "step-started":
@@ -273,6 +273,11 @@ export class AppendRules {
         }
         return
       }
+      case "restore-requested":
+        if (!event.automatic) return
+        if (!has("quarantined") || !(has("locked") || (log.locks.get(stream)?.size ?? 0) > 0))
+          report("I13", `${event.region} goes back without a lock or a quarantine`)
+        return this.#spend(stream, report)
       case "instance-crashed":
         if (
           !event.lost &&
@@ -381,7 +386,11 @@ export class AppendRules {
     const past = log.past(stream, number)
     if (past?.queued.restores) return
     const locks = [...(log.locks.get(stream)?.values() ?? [])]
-    const isLocked = locks.some((region) => region === undefined || region === past?.region)
+    const isLocked = locks.some((scope) =>
+      scope.kind === "region"
+        ? scope.region === past?.region
+        : !(scope.onlyProduction && past?.region === "sandbox"),
+    )
     if (isLocked && !past?.queued.bisects) report("I11", `rollout ${number} ${what} while locked`)
     if (log.paused.has(stream)) report("I11", `rollout ${number} ${what} while paused`)
     const freeze = this.#world.policies.get(stream)?.freeze ?? []

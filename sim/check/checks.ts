@@ -27,6 +27,7 @@ import { RotationRules } from "./rotation-rules.ts"
 import { ServiceRules } from "./service-rules.ts"
 import { checkShortcuts } from "./shortcut-rules.ts"
 import { TimedRules, type WorldWithPlanes } from "./timed-rules.ts"
+import { HaltRules } from "./way-out-rules.ts"
 
 const isHalted = (phase: Phase): boolean => phase.name === "holding" && phase.hold.why === "halted"
 
@@ -49,6 +50,7 @@ export class Checks extends Findings {
   readonly #appends: AppendRules
   readonly #commandRules: CommandRules
   readonly #gates: GateRules
+  readonly #halts: HaltRules
   readonly #returns: ReturnRules
   readonly #timed: TimedRules
   readonly #services: ServiceRules
@@ -64,6 +66,7 @@ export class Checks extends Findings {
     this.#appends = new AppendRules(world, this)
     this.#commandRules = new CommandRules(world, this)
     this.#gates = new GateRules(world, this)
+    this.#halts = new HaltRules(world, this)
     this.#returns = new ReturnRules(world, this)
     this.#services = new ServiceRules(world, this)
     this.#timed = new TimedRules(world, this)
@@ -97,6 +100,7 @@ export class Checks extends Findings {
       if (situation) this.#world.situations.add(situation)
     }
     this.history.appending(append, stored)
+    this.#halts.appending(stored)
     this.#returns.appending(command, stored)
     this.#appends.appended(plane, append, stored)
     checkShortcuts(this.#world, this, stored)

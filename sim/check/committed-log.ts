@@ -1,5 +1,5 @@
 import { evolve } from "../../src/core/evolve.ts"
-import type { Application } from "../../src/core/state/application.ts"
+import type { Application, Lock } from "../../src/core/state/application.ts"
 import { emptyApplication } from "../../src/core/state/empty-application.ts"
 import type { Event } from "../../src/core/state/events.ts"
 import type { StoredEvent } from "../../src/ports/journal.ts"
@@ -37,7 +37,7 @@ export type RolloutHistory = {
 export class CommittedLog {
   readonly #states = new Map<string, Application>()
   readonly pasts = new Map<string, RolloutHistory>()
-  readonly locks = new Map<string, Map<number, string | undefined>>()
+  readonly locks = new Map<string, Map<number, Lock["scope"]>>()
   readonly paused = new Set<string>()
   readonly requested = new Map<string, string>()
   readonly quarantined = new Set<string>()
@@ -59,7 +59,7 @@ export class CommittedLog {
   add(stored: StoredEvent, now: number): void {
     const { stream: app, event } = stored
     this.#states.set(app, evolve(this.#states.get(app) ?? emptyApplication(app), stored))
-    const locks = this.locks.get(app) ?? new Map<number, string | undefined>()
+    const locks = this.locks.get(app) ?? new Map<number, Lock["scope"]>()
     this.locks.set(app, locks)
     switch (event.type) {
       case "app-removed":
@@ -72,7 +72,7 @@ export class CommittedLog {
         this.paused.delete(app)
         return
       case "locked":
-        locks.set(event.lock.id, event.lock.scope.kind === "app" ? undefined : event.lock.scope.region)
+        locks.set(event.lock.id, event.lock.scope)
         return
       case "unlocked":
         locks.delete(event.lock)
@@ -199,7 +199,10 @@ export class CommittedLog {
         return
       case "rollout-superseded":
         past.ended = true
-        past.superseded = true
+        past.superseded = event.keepsWeight === undefined
+        return
+      case "rollout-reinstated":
+        past.ended = false
         return
       default:
     }

@@ -20,11 +20,13 @@ import { typesOf } from "../../src/core/state/process-types.ts"
 import { terminal } from "../../src/core/state/rollout.ts"
 import type { Cluster } from "../cluster.ts"
 import { epoch } from "../policy.ts"
+import { isCrashing } from "../recurring-crashes.ts"
 import { isHarmedByMigration } from "../shared-harm.ts"
 import { commitId } from "../source.ts"
 import { linkHash } from "../store.ts"
 import type { RolloutHistory } from "./committed-log.ts"
 import { sameData } from "./same-data.ts"
+import { missingFix } from "./way-out-rules.ts"
 
 /** `rule`: the liveness promise that is broken if the work never ends. */
 type PendingWork = { readonly rule: string; readonly reason: string }
@@ -33,6 +35,10 @@ type PendingWork = { readonly rule: string; readonly reason: string }
 export function pendingWork(cluster: Cluster): PendingWork | undefined {
   const { check, planes, scenario, server, store } = cluster
   for (const plane of planes) if (!plane.up) return pending("L1", `${plane.name} is down`)
+  const stuck = missingFix(cluster)
+  if (stuck) return pending("L8", stuck)
+  if ([...server.instances.values()].some((one) => isCrashing(cluster, one)))
+    return pending("L1", "a release is still crashing")
   for (const { name, releases, init } of scenario.apps) {
     const state = check.log.state(name)
     if (!state) return pending("L3", `${name} has no events`)

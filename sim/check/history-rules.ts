@@ -7,6 +7,7 @@ import { type Rollout, regionPolicy, underway } from "../../src/core/state/rollo
 import { type Experiment, isExperimenting, usageSuspicionOf } from "../../src/core/state/suspicion.ts"
 import type { Append, StoredEvent } from "../../src/ports/journal.ts"
 import { epoch } from "../policy.ts"
+import { crashesLater } from "../recurring-crashes.ts"
 import { type AppPlan, hasHistory, type Nature, type ScenarioEvent } from "../scenario.ts"
 import { isHarmedByMigration } from "../shared-harm.ts"
 import { commitId } from "../source.ts"
@@ -121,6 +122,8 @@ export class HistoryRules {
       const stable = state && stableIn(state, region)
       if (stable && curable.includes(this.#natureOf(stable)) && this.#mustBeFound(state, stable))
         this.#findings.violated("L7", `a release that ${this.#natureOf(stable)} serves ${region.name}`)
+      if (stable && crashesLater(this.#natureOf(stable)) && this.#crashesMustBeFound(state, stable))
+        this.#findings.violated("L9", `a release that keeps crashing serves ${region.name} without a report`)
     }
   }
 
@@ -201,6 +204,25 @@ export class HistoryRules {
     )
   }
 
+  /** Crashes need neither users nor a kept pool. Where no rollback is safe, a report must say so. */
+  #crashesMustBeFound({ app }: Application, { number, from, purpose, policy, region }: Rollout): boolean {
+    const { scenario, store } = this.#world
+    const isReported = store.streams
+      .get(app)
+      ?.some(({ event }) => event.type === "harm-reported" && event.rollout === number)
+    const hasObstacle =
+      policy.releaseCommand !== undefined ||
+      this.#plan?.history?.manual === "rollback" ||
+      this.#plan?.releases.some(({ irreversible }) => irreversible)
+    return (
+      region !== "sandbox" &&
+      purpose === "deploy" &&
+      from !== undefined &&
+      !(hasObstacle && isReported) &&
+      scenario.happenings.every(({ kind }) => harmless.includes(kind))
+    )
+  }
+
   /** The situations of a region that may last only for a time. */
   #limits(state: Application, region: Region): readonly Limit[] {
     const [stable, active] = [stableIn(state, region), activeIn(state, region)]
@@ -219,7 +241,9 @@ export class HistoryRules {
         const isExcused = isHeld && this.#world.timeline.now - this.#blockedAt < reaction
         add("I39", what, isExcused ? Number.POSITIVE_INFINITY : maxStep + reaction, reaction)
       } else if ((suspicion || isHeld) && !isBlocked && !this.#isHarmed(state, rollout)) {
-        const isFinding = suspicion?.cause === "release" && rollout === active
+        // Only a long time without a crash shows that crashes have stopped.
+        const isFinding =
+          suspicion?.cause === "release" && (rollout === active || suspicion.symptom.kind === "crashes")
         if (!isFinding) add("L6", `rollout ${number} is suspected or held without any harm`, recovery)
       }
     }

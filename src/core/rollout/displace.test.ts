@@ -8,7 +8,8 @@ import {
   unlockAll,
   weights,
 } from "../../testing/core-scenarios.ts"
-import { regionOf, verdict } from "../../testing/core-world.ts"
+import { type CoreWorld, regionOf, verdict } from "../../testing/core-world.ts"
+import type { Policy } from "../model/policy.ts"
 import { statusOf } from "../status/status.ts"
 
 const policy = oneRegion(
@@ -19,7 +20,7 @@ const policy = oneRegion(
   { size: 4, holdback: true },
 )
 
-const status = (world) => statusOf({ app: world.state, conditions: [], at: world.now })
+const status = (world: CoreWorld) => statusOf({ app: world.state, conditions: [], at: world.now })
 
 /** An irreversible release b2 is halted as rollout 2, after so many good steps. */
 function halted(steps = 0, file = policy) {
@@ -32,7 +33,7 @@ function halted(steps = 0, file = policy) {
   }
   world.evaluate([verdict("worse", true)])
   world.settle()
-  expect(active(world, "prod").phase.hold).toMatchObject({ why: "halted", weight: "frozen" })
+  expect(active(world, "prod")?.phase).toMatchObject({ hold: { why: "halted", weight: "frozen" } })
   return world
 }
 
@@ -42,11 +43,11 @@ function displaced() {
   world.faults = { neverHealthy: new Set([world.push("c3", policy)]) }
   unlockAll(world)
   world.settle()
-  expect(active(world, "prod").phase.name).toBe("provisioning")
+  expect(active(world, "prod")?.phase.name).toBe("provisioning")
   return world
 }
 
-const sharesOf = (world, pool, from = 0) =>
+const sharesOf = (world: CoreWorld, pool: number, from = 0) =>
   world.events
     .slice(from)
     .flatMap(({ event }) => (event.type === "weights-observed" ? (event.weights[pool] ?? 0) : []))
@@ -64,13 +65,13 @@ describe("a halted release that cannot be rolled back", () => {
     [3, 80],
   ])("hands its users straight to a fix after %i steps", (steps, share) => {
     const world = halted(steps)
-    const [from, { salt }] = [world.events.length, world.routes()[0]]
-    expect(weights(world, "prod")[2]).toBe(share)
+    const [from, salt] = [world.events.length, world.routes()[0]?.salt]
+    expect(weights(world, "prod")?.[2]).toBe(share)
     const fix = world.push("c3", policy)
     unlockAll(world)
     world.settle()
     expect(weights(world, "prod")).toEqual({ 1: 100 - share, 3: share })
-    expect(world.routes()[0].salt).toBe(salt)
+    expect(world.routes()[0]?.salt).toBe(salt)
     world.allTheWay()
     expect(world.stableRelease("prod")).toBe(fix)
     expect(Math.max(...sharesOf(world, 2, from))).toBe(0)
@@ -117,7 +118,7 @@ describe("a halted release that cannot be rolled back", () => {
     expect(Math.max(...sharesOf(world, 2))).toBe(25)
   })
 
-  it.each([{ type: "rollback", rollout: 2 }, { type: "rollback-app" }])(
+  it.each([{ type: "rollback", rollout: 2 }, { type: "rollback-app" }] as const)(
     "still returns its users on an operator's $type",
     (command) => {
       const world = displaced()
@@ -131,7 +132,7 @@ describe("a halted release that cannot be rolled back", () => {
 })
 
 describe("a lock with the scope production", () => {
-  const file = {
+  const file: Policy = {
     ...policy,
     regions: [regionOf("sandbox", {}), ...policy.regions],
     lock: { on: ["halt", "rollback"], scope: "production", preventiveAction: false },
@@ -143,7 +144,7 @@ describe("a lock with the scope production", () => {
     const fix = world.push("c3", file)
     world.settle()
     expect(world.stableRelease("sandbox")).toBe(fix)
-    expect(active(world, "prod").release).not.toBe(fix)
+    expect(active(world, "prod")?.release).not.toBe(fix)
     expect(status(world)).toMatchObject({
       name: "Locked",
       action: expect.stringContaining("c300000 has passed sandbox, and continues once the lock is released"),

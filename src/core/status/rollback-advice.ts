@@ -1,9 +1,11 @@
 import { buildOf } from "../model/configuration.ts"
 import type { Instant } from "../model/time.ts"
+import { isIrreversible } from "../releases/data-barrier.ts"
+import { describeIrreversibleChange } from "../releases/irreversible-change.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import type { Application } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
-import type { Rollout } from "../state/rollout.ts"
+import { isOpen, type Rollout } from "../state/rollout.ts"
 import { acceptable } from "./operator-actions.ts"
 
 /**
@@ -31,7 +33,11 @@ export function rollbackAdvice(
   // A rollback of the application also cancels a rollout that is queued in the region.
   if (!isSingle && !isAccepted({ type: "rollback-app", reason: "WHY" })) return undefined
   const command = `immunity rollback ${app.app}${isSingle ? `#${number}` : ""} --reason WHY`
-  return obstacle && !isExplained
-    ? `A rollback needs your decision, because ${obstacle.because}. To roll back anyway, run: ${command}`
+  const risk =
+    isOpen(rollout) && rollout.hadTraffic && isIrreversible(app, rollout)
+      ? describeIrreversibleChange(app, rollout)
+      : obstacle?.because
+  return risk && !isExplained
+    ? `A rollback needs your decision, because ${risk}. To roll back anyway, run: ${command}`
     : `${lead}, run: ${command}`
 }

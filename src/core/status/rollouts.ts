@@ -67,6 +67,7 @@ export function awaitingDecision(situation: Situation): readonly RolloutDescript
         }
       const proposed = proposalState(situation, rollout)
       if (proposed) return proposed
+      if (keepsUsers(rollout)) return haltedWithUsers(situation, rollout)
       const commands = acceptable(app, decisionsAbout(rollout), at).map((one) => commandLine(app.app, one))
       const task =
         rollout.phase.name === "holding" && hasTimedOut(rollout.phase.hold)
@@ -80,6 +81,33 @@ export function awaitingDecision(situation: Situation): readonly RolloutDescript
         announcement: rollout.phase.name === "queued" ? { topic: "gate" } : stoppedRelease,
       }
     })
+}
+
+const keepsUsers = ({ phase }: Rollout): boolean =>
+  phase.name === "holding" && phase.hold.why === "halted" && phase.hold.weight === "frozen"
+
+/** An approval would give the release more users, so the advice leads with the fix. */
+function haltedWithUsers(situation: Situation, rollout: Rollout): RolloutDescription {
+  const { app, at } = situation
+  const state = describe(situation, rollout)
+  const alternatives = acceptable(app, decisionsAbout(rollout), at).map(
+    (command) =>
+      `${command.type === "rollback" ? "To roll it back all the same" : "If this is a false alarm, give it more traffic with"}: ${commandLine(app.app, command)}`,
+  )
+  const action = joinSentences([
+    acceptAdvice(app, rollout),
+    replacementOf(app, rollout) ??
+      `Push a fix, which takes over the users of ${shortCommit(rollout.release)} directly`,
+    ...alternatives,
+  ])
+  // The state of its lock says the same.
+  const isLocked = app.locks.some((lock) => lock.rollout === rollout.number)
+  return {
+    ...state,
+    action,
+    ...(!isLocked && { reminder: joinSentences([state.sentence, action]) }),
+    announcement: stoppedRelease,
+  }
 }
 
 /** A proposed halt or rollback is not hidden by a more urgent state, which is often the harm that it would end. */

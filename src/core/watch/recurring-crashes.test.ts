@@ -1,38 +1,39 @@
 import { describe, expect, it } from "vitest"
 import { servicesPolicy } from "../../config/services.ts"
 import { active, oneRegion, release, served } from "../../testing/core-scenarios.ts"
-import { verdict } from "../../testing/core-world.ts"
+import { type CoreWorld, verdict } from "../../testing/core-world.ts"
+import type { Policy, RegionPolicy } from "../model/policy.ts"
 import { statusOf } from "../status/status.ts"
 
 const [minute, hour] = [60_000, 3_600_000]
 const worker = { name: "worker", start: "node worker.js", size: 1 }
 
-const watched = (more = {}, region = {}) =>
+const watched = (more: Partial<Policy> = {}, region: Partial<RegionPolicy> = {}) =>
   oneRegion(
     { signals: { enabled: [], history: true, accept: [] }, keepFor: hour, processes: [worker], ...more },
     { watch: 12 * hour, ...region },
   )
 
 /** b2 has just been promoted, after a1 has served for five minutes. */
-function promoted(policy = watched(), changed = undefined) {
+function promoted(policy = watched(), changed?: readonly string[]) {
   const world = served(policy)
   world.turn(5 * minute)
   release(world, "b2", policy, changed)
   return world
 }
 
-const instancesOf = (world, commit, type) =>
+const instancesOf = (world: CoreWorld, commit: string, type: string) =>
   world.instances("prod").filter(({ release: id, process = "web", state, retired }) => {
     return id.startsWith(commit) && process === type && state === "ready" && !retired
   })
 
-function crashAll(world, commit, type, code = 1) {
+function crashAll(world: CoreWorld, commit: string, type: string, code = 1) {
   for (const { id } of instancesOf(world, commit, type)) world.crash(id, code)
   world.settle()
 }
 
 /** Returns the number of rounds after which b2 was quarantined. */
-function crashEvery(world, period, rounds, type = "web", code = 1) {
+function crashEvery(world: CoreWorld, period: number, rounds: number, type = "web", code = 1) {
   for (let round = 1; round <= rounds; round++) {
     world.turn(period)
     crashAll(world, "b2", type, code)
@@ -41,8 +42,8 @@ function crashEvery(world, period, rounds, type = "web", code = 1) {
   return undefined
 }
 
-const status = (world) => statusOf({ app: world.state, conditions: [], at: world.now })
-const outcome = (world) => [world.stableRelease("prod").slice(0, 2), world.state.locks.length]
+const status = (world: CoreWorld) => statusOf({ app: world.state, conditions: [], at: world.now })
+const outcome = (world: CoreWorld) => [world.stableRelease("prod")?.slice(0, 2), world.state.locks.length]
 
 describe("a live release whose crashes recur", () => {
   it.each([
@@ -95,7 +96,7 @@ describe("a live release whose crashes recur", () => {
     expect(crashEvery(world, 2 * minute, 10)).toBeLessThanOrEqual(5)
   })
 
-  it.each([
+  it.each<[string, Policy, string[]?]>([
     ["its changes are irreversible", watched(), ["db/migrate/1.sql"]],
     [
       "autonomy.rollback is not auto",
@@ -142,21 +143,25 @@ describe("a live release whose crashes recur", () => {
   })
 })
 
-const withDatabase = (policy) => ({
+const withDatabase = (policy: Policy): Policy => ({
   ...policy,
   run: { ...policy.run, ...servicesPolicy({ db: "postgresql:17" }) },
 })
 
+function setProblem({ services }: CoreWorld, problem: string | undefined) {
+  if (services) services.problem = problem
+}
+
 /** Every process crashes, and the worker keeps crashing for as long as the database is away. */
-function outage(world, length, whileDown = () => {}) {
+function outage(world: CoreWorld, length: number, problem?: string) {
   const end = world.now + length
   crashAll(world, "b2", "web")
-  whileDown()
+  setProblem(world, problem)
   while (world.now < end) {
     for (const { id } of instancesOf(world, "b2", "worker")) world.crash(id)
     world.turn()
   }
-  world.services.problem = undefined
+  setProblem(world, undefined)
   world.settle()
 }
 
@@ -185,7 +190,7 @@ describe("a good release stays", () => {
     const world = promoted()
     world.turn(2 * minute)
     outage(world, 10 * minute)
-    expect(world.state.rollouts[2].restarts.worker.total).toBeGreaterThan(10)
+    expect(world.state.rollouts[2]?.restarts?.worker?.total).toBeGreaterThan(10)
     expect(outcome(world)).toEqual(["b2", 0])
   })
 
@@ -193,9 +198,7 @@ describe("a good release stays", () => {
     const world = promoted(withDatabase(watched()))
     for (let i = 0; i < 5; i++) {
       world.turn(2 * minute)
-      outage(world, 15_000, () => {
-        world.services.problem = "it exited"
-      })
+      outage(world, 15_000, "it exited")
     }
     expect(outcome(world)).toEqual(["b2", 0])
   })
@@ -239,14 +242,14 @@ describe("a good release stays", () => {
 })
 
 describe("during its rollout, a good release outlasts", () => {
-  function baking(policy) {
+  function baking(policy: Policy) {
     const world = served(policy)
     world.push("b2", policy)
     world.settle()
     world.evaluate([verdict("ok", true)])
     world.settle()
     world.turn(90_000)
-    expect(active(world, "prod").phase.name).toBe("baking")
+    expect(active(world, "prod")?.phase.name).toBe("baking")
     return world
   }
 
@@ -255,9 +258,7 @@ describe("during its rollout, a good release outlasts", () => {
     ["a longer outage of its own database", withDatabase(watched()), 50_000, "it exited"],
   ])("%s", (_, policy, length, problem) => {
     const world = baking(policy)
-    outage(world, length, () => {
-      world.services.problem = problem
-    })
+    outage(world, length, problem)
     world.turn(minute)
     world.allTheWay()
     expect(outcome(world)).toEqual(["b2", 0])

@@ -15,6 +15,13 @@ export function checkDecisions(yaml: Yaml, file: File, policy: Policy): void {
   const metrics = [...policy.metrics, ...signals]
   const table: DecisionTable = { fallback: "hold", rules: decisionsOf(file.decisions).rules }
   checkRows(yaml, table, metrics)
+  const restricting = table.rules.findIndex(({ then }) => then === "restrict")
+  if (restricting >= 0 && !policy.regions.some(({ first }) => first?.length))
+    yaml.problem(
+      "C202",
+      ["decisions", "rules", restricting, "then"],
+      "restrict leaves a release to the users in sticky.first, but no region lists any. Add sticky: { cookie: NAME, first: [USER] } to a region, or use then: halt",
+    )
   const found = checkTable(table, metrics)
   for (const row of found?.dead ?? []) {
     const at = ["decisions", "rules", table.rules.indexOf(row.rule), "id"]

@@ -1281,7 +1281,7 @@ decisions.rules[].when.reversible:
   example: false
   beside: { any: worse }
 decisions.rules[].then:
-  about: The action.
+  about: The action. `restrict` halts the release for everybody except the users in `sticky.first`.
   rollback: unused
   example: halt
 decisions.rules[].because:

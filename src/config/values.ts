@@ -126,9 +126,9 @@ export const named = <T extends TSchema>(form: string, description: string, valu
 /** Probes in a row. */
 export const times = Type.Integer({ minimum: 1, maximum: 1_000 })
 export const verdict = Type.Union(["ok", "worse", "unsure", "nodata"].map((kind) => Type.Literal(kind)))
-export const action = Type.Union(
-  ["advance", "extend", "hold", "halt", "rollback"].map((kind) => Type.Literal(kind)),
-)
+const actions = ["advance", "extend", "hold", "halt", "rollback"]
+export const action = Type.Union(actions.map((kind) => Type.Literal(kind)))
+export const ruleAction = Type.Union([...actions, "restrict"].map((kind) => Type.Literal(kind)))
 export const autonomy = Type.Union(["dry-run", "manual", "auto"].map((kind) => Type.Literal(kind)))
 export const network = Type.Union([Type.Literal("none"), Type.Literal("allowed")], {
   description: "network access for the build: none or allowed",

@@ -1,4 +1,11 @@
-import { type Action, actionsByCaution, type Condition, type DecisionTable } from "../model/policy.ts"
+import {
+  type Action,
+  actionsByCaution,
+  type Condition,
+  type DecisionTable,
+  type Rule,
+  type RuleAction,
+} from "../model/policy.ts"
 import { type Verdict, type VerdictKind, verdictLabels, worstRegression } from "../model/verdict.ts"
 
 /** The input of the decision table. */
@@ -50,20 +57,22 @@ export type Chosen = { readonly action: Action; readonly rule: string; readonly 
  * matters; among equals the first row gives the reason. A new row never makes the system bolder.
  */
 export function decideAction(table: DecisionTable, situation: Situation): Chosen {
-  let chosen: Chosen | undefined
-  for (const rule of table.rules) {
-    if (!matches(rule.when, situation)) continue
-    if (chosen && caution(chosen.action) >= caution(rule.then)) continue
-    chosen = { action: rule.then, rule: rule.id, because: rule.because ?? inWords(rule.when) }
-  }
-  return (
-    chosen ?? { action: table.fallback, rule: "default", because: "no row of the decision table matches" }
-  )
+  let chosen: Rule | undefined
+  for (const rule of table.rules)
+    if (matches(rule.when, situation) && (!chosen || caution(rule.then) > caution(chosen.then))) chosen = rule
+  if (!chosen)
+    return { action: table.fallback, rule: "default", because: "no row of the decision table matches" }
+  const { id, when, then, because = inWords(when) } = chosen
+  return { action: then === "restrict" ? "halt" : then, rule: id, because }
 }
+
+/** Whether the halt that this row decides leaves the release to the users in `sticky.first`. */
+export const restricts = ({ rules }: DecisionTable, row: string | undefined): boolean =>
+  rules.some(({ id, then }) => id === row && then === "restrict")
 
 const adjectives = { ...verdictLabels, nodata: "missing data" }
 
-const caution = (action: Action): number => actionsByCaution.indexOf(action)
+const caution = (action: RuleAction): number => actionsByCaution.indexOf(action)
 
 /** Whether all parts of a condition hold now. */
 export function matches(when: Condition, situation: Situation): boolean {

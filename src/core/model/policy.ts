@@ -516,8 +516,18 @@ export type KayentaMetricPolicy = {
 
 export type Action = "advance" | "extend" | "hold" | "halt" | "rollback"
 
+/** `restrict` is a halt after which the users in `sticky.first` stay on the release. */
+export type RuleAction = Action | "restrict"
+
 /** From the boldest to the most cautious. */
-export const actionsByCaution: readonly Action[] = ["advance", "extend", "hold", "halt", "rollback"]
+export const actionsByCaution: readonly RuleAction[] = [
+  "advance",
+  "extend",
+  "hold",
+  "restrict",
+  "halt",
+  "rollback",
+]
 
 export type DecisionTable = {
   /** The action when no row matches. */
@@ -529,7 +539,7 @@ export type DecisionTable = {
 export type Rule = {
   readonly id: string
   readonly when: Condition
-  readonly then: Action
+  readonly then: RuleAction
   readonly because?: string | undefined
 }
 

@@ -141,7 +141,7 @@ function applyProposal(draft: Draft, rollout: Rollout, reason: string): Refusal 
     return undefined
   }
   if (proposal === "halt") {
-    halt(draft, rollout, because, rollout.lastEvaluation?.evidence)
+    halt(draft, rollout, because, rollout.lastEvaluation?.evidence, rollout.phase.hold.rule)
     return undefined
   }
   const blocked = blockerOf(draft, "advance", rollout)

@@ -1,6 +1,9 @@
 import { describe, expect, it } from "vitest"
+import { active, oneRegion, served, unlockAll } from "../../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
+import type { Policy } from "../model/policy.ts"
 import { poolName, routeName } from "../state/input.ts"
+import { statusOf } from "../status/status.ts"
 
 const worse = verdict("worse", true)
 
@@ -54,5 +57,60 @@ describe("early-access users", () => {
     }
     expect(seen).toEqual(new Set(["alone", "shared"]))
     expect(route()?.first?.pool).toBeUndefined()
+  })
+})
+
+describe("a row that restricts a release", () => {
+  const decisions: Policy["decisions"] = {
+    fallback: "hold",
+    rules: [
+      { id: "stop", when: { critical: "worse" }, then: "halt" },
+      { id: "staff", when: { any: "worse" }, then: "restrict" },
+      { id: "pass", when: { all: "ok" }, then: "advance" },
+    ],
+  }
+
+  function judged(critical: boolean, more: Partial<Policy> = {}) {
+    const policy = oneRegion(
+      { decisions, ...more },
+      { sticky: { by: "cookie", name: "user" }, first: ["anna"] },
+    )
+    const world = served(policy)
+    world.push("b2", policy)
+    world.settle()
+    world.evaluate([verdict("worse", critical)])
+    world.settle()
+    return world
+  }
+
+  const routing = (world: CoreWorld) => [world.region("prod")?.weights, world.routes()[0]?.first?.pool]
+
+  it("leaves it to the first users, until an operator resumes it", () => {
+    const world = judged(false)
+    expect(routing(world)).toEqual([{ 1: 100 }, "r2"])
+    const { action } = statusOf({ app: world.state, conditions: [], at: world.now })
+    expect(action).toContain("from the users in sticky.first")
+    expect(action).not.toContain("Traffic is safe")
+    unlockAll(world)
+    world.dispatch({ type: "resume", rollout: 2, reason: "they like it" })
+    world.settle()
+    expect(routing(world)).toEqual([{ 1: 75, 2: 25 }, "r2"])
+  })
+
+  it("gives way to a row that halts, and to an operator's halt", () => {
+    expect(routing(judged(true))).toEqual([{ 1: 100 }, undefined])
+    const world = judged(false)
+    world.dispatch({ type: "halt", rollout: 2, reason: "not even them" })
+    expect(routing(world)).toEqual([{ 1: 100 }, undefined])
+  })
+
+  it("waits for a gatekeeper like any halt", () => {
+    const world = judged(false, {
+      autonomy: { advance: "auto", halt: "manual", rollback: "auto", regions: {} },
+    })
+    expect(active(world, "prod")?.phase).toMatchObject({ hold: { proposal: "halt", weight: "frozen" } })
+    world.dispatch({ type: "approve", rollout: 2, reason: "yes", bound: {} })
+    world.settle()
+    expect(routing(world)).toEqual([{ 1: 100 }, "r2"])
   })
 })

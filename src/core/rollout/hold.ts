@@ -1,23 +1,34 @@
 import { blockerOf } from "../conditions/blockers.ts"
+import { restricts } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { isIrreversible } from "../releases/data-barrier.ts"
 import { describeIrreversibleChange } from "../releases/irreversible-change.ts"
-import type { Decision, Hold, Rollout } from "../state/rollout.ts"
+import { type Decision, type Hold, isRestricted, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { lock } from "./lock.ts"
 
 /** Only an operator may roll back an irreversible release that has received traffic. */
 export const cannotRollBack = (draft: Draft, rollout: Rollout): boolean =>
   rollout.hadTraffic && isIrreversible(draft.state, rollout)
 
-/** Stops a rollout: its traffic returns to the old pool, and its instances stay for inspection. */
-export function halt(draft: Draft, rollout: Rollout, because: string, evidence: string | undefined): void {
-  if (rollout.phase.name === "holding" && rollout.phase.hold.why === "halted") return
-  const hold = haltOf(draft, rollout, because)
+/**
+ * Stops a rollout: its traffic returns to the old pool, and its instances stay for inspection. `rule`: the row of the
+ * decision table that asks for it.
+ */
+export function halt(
+  draft: Draft,
+  rollout: Rollout,
+  because: string,
+  evidence: string | undefined,
+  rule?: string,
+): void {
+  const hold = haltOf(draft, rollout, because, rule)
+  const isHalted = rollout.phase.name === "holding" && rollout.phase.hold.why === "halted"
+  if (isHalted && (hold.keepsFirst || !isRestricted(rollout))) return
   draft.add({ type: "held", rollout: rollout.number, hold }, hold.because)
   lock(draft, rollout, "halt", { because: hold.because, evidence })
 }
 
-export function haltOf(draft: Draft, rollout: Rollout, because: string): Hold {
+export function haltOf(draft: Draft, rollout: Rollout, because: string, rule?: string): Hold {
   const halted = { why: "halted", because, until: undefined } as const
   if (cannotRollBack(draft, rollout))
     return {
@@ -28,9 +39,13 @@ export function haltOf(draft: Draft, rollout: Rollout, because: string): Hold {
       weight: "frozen",
     }
   const then = "an operator must roll it back, or unlock and resume it"
-  return rollout.from === undefined
-    ? { ...halted, then, proposal: "advance", weight: "frozen" }
-    : { ...halted, then, proposal: undefined, weight: "zero" }
+  if (rollout.from === undefined) return { ...halted, then, proposal: "advance", weight: "frozen" }
+  const hold = { ...halted, then, proposal: undefined, weight: "zero" } as const
+  const hasFirstUsers =
+    rollout.hadTraffic && rollout.strategy !== "recreate" && regionPolicy(rollout).first?.length
+  return hasFirstUsers && restricts(rollout.policy.decisions, rule)
+    ? { ...hold, because: `${because}. Only the users in sticky.first still get it`, keepsFirst: true }
+    : hold
 }
 
 /** Whether its automatic rollback is pending, because other rollbacks have used up the shared budget. */

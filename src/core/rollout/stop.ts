@@ -12,7 +12,8 @@ export function stop(draft: Draft, rollout: Rollout, decision: Decision): void {
   // A proposed rollback is not weakened to a proposed halt while an operator considers it.
   if (autonomy !== "auto" && proposedStop(rollout)?.action === "rollback") return
   if (autonomy !== "auto") propose(draft, rollout, decision)
-  else if (action === "halt" && !haltsByRollback(draft, rollout)) halt(draft, rollout, because, evidence)
+  else if (action === "halt" && !haltsByRollback(draft, rollout))
+    halt(draft, rollout, because, evidence, rule)
   else rollBack(draft, rollout, { because, automatic: true, judged: true, evidence, rule })
 }
 

@@ -293,6 +293,8 @@ export type Hold = {
   readonly rule?: string | undefined
   /** Whether the new pool's weight goes to 0 during the hold, or stays as it is. */
   readonly weight: "frozen" | "zero"
+  /** The users in `sticky.first` stay on the release, although its weight is 0. */
+  readonly keepsFirst?: true | undefined
 }
 
 /** An approval request. A change to any part of it voids the approval. */
@@ -368,6 +370,9 @@ export const isOpen = ({ phase }: Rollout): boolean =>
 
 export const queueHaltOf = ({ phase }: Pick<Rollout, "phase">): QueueHalt | undefined =>
   phase.name === "queued" ? phase.halt : undefined
+
+export const isRestricted = ({ phase }: Rollout): boolean =>
+  phase.name === "holding" && phase.hold.keepsFirst === true
 
 export const isHeldForOutage = ({ phase }: Rollout): boolean =>
   phase.name === "holding" && phase.hold.why === "outage"

@@ -10,7 +10,7 @@ import { acceptAdvice } from "../releases/intended-changes.ts"
 import type { Application, Lock } from "../state/application.ts"
 import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
 import { placesOf, stableIn } from "../state/places.ts"
-import type { Rollout } from "../state/rollout.ts"
+import { isRestricted, type Rollout } from "../state/rollout.ts"
 import { blockOf } from "../state/soundness.ts"
 import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
 import { acceptable, activeRollouts } from "./operator-actions.ts"
@@ -133,6 +133,8 @@ function remainingTraffic(app: Application, rollout: Rollout): string | undefine
   const { phase, release, number } = rollout
   const serving = `${shortCommit(release)} is still receiving traffic in ${rollout.region}`
   if (servesAlone(app, rollout)) return `${serving}, because there is no previous release`
+  if (isRestricted(rollout))
+    return `${serving}, from the users in sticky.first. All others get the previous release`
   if (phase.name === "aborting" && rollout.hadTraffic)
     return `Traffic is returning to the previous release in ${rollout.region}`
   const keepsTraffic = app.regions.some(({ stable }) => stable === number)

@@ -24,7 +24,7 @@ import { isPausing, isRestartingAfterPause, longestGap } from "../state/pause.ts
 import { activeIn, activeRollouts, webInstances } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import { servingRollout } from "../state/region-addresses.ts"
-import { type Rollout, regionPolicy, underway } from "../state/rollout.ts"
+import { isRestricted, type Rollout, regionPolicy, underway } from "../state/rollout.ts"
 import { routeAddresses, routePaths } from "../state/route-addresses.ts"
 
 /** The whole routing table, in the same form for changes, repetitions and recovery. */
@@ -99,7 +99,7 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
     ...(sessions && { sessions }),
     ...(trustedProxies && { trustedProxies }),
     selection,
-    first: first && { keys: first, pool: poolOfFirst(region, weights) },
+    first: first && { keys: first, pool: poolOfFirst(app, region, weights) },
     ...(featuresOf(router).skewProtection && skewOf(app, region, assigning)),
     ...(featuresOf(router).handover && handoverOf(app, region, rollout)),
     ...(featuresOf(router).endpointCounts && assigning !== rollout && inspectionOf(assigning.policy)),
@@ -201,13 +201,18 @@ function skewOf(app: Application, region: Region, { policy }: Rollout): Pick<Rou
   }
 }
 
-/** The pool of the first users: the candidate, while both pools have a share of the traffic. */
+/** The pool of the first users: the candidate, while both pools have a share of the traffic or it is restricted to them. */
 function poolOfFirst(
+  { rollouts }: Application,
   { stable, active, displaced }: Region,
   weights: Readonly<Record<number, number>>,
 ): string | undefined {
   const hasShare = (pool: number | undefined): boolean => (weights[pool ?? 0] ?? 0) > 0
-  const candidate = [active, displaced?.pool].find(hasShare)
+  const rollout = rollouts[active ?? 0]
+  const candidate =
+    rollout && isRestricted(rollout) && rollout.number in weights
+      ? active
+      : [active, displaced?.pool].find(hasShare)
   return candidate !== undefined && candidate !== stable && hasShare(stable) ? poolName(candidate) : undefined
 }
 

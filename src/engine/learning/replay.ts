@@ -1,6 +1,6 @@
-import { actionFor } from "../../core/decision/decide-action.ts"
+import { actionFor, restricts } from "../../core/decision/decide-action.ts"
 import type { Measurement, Observation } from "../../core/model/measurement.ts"
-import type { Action, Policy } from "../../core/model/policy.ts"
+import type { Policy, RuleAction } from "../../core/model/policy.ts"
 import type { Duration } from "../../core/model/time.ts"
 import type { Basis } from "../analysis/comparison.ts"
 import { type ComparisonLine, hasIntervals } from "../analysis/comparison-export.ts"
@@ -9,7 +9,7 @@ import { evaluationsOf, headerOf } from "../analysis/reevaluate.ts"
 /** How a recorded comparison ends under a policy. */
 export type Ending = {
   /** `over`: the measurements end before a decision. */
-  readonly action: Action | "over"
+  readonly action: RuleAction | "over"
   readonly because: string
   readonly after: Duration
   /** Requests of the canary that failed beyond the baseline's share. */
@@ -57,13 +57,15 @@ export const summaryOf = (all: readonly Replayed[]) => ({
   unmeasured: new Set(all.flatMap((one) => one.unmeasured)),
 })
 
-const isStopped = ({ action }: Ending): boolean => action === "halt" || action === "rollback"
+const isStopped = ({ action }: Ending): boolean =>
+  action === "restrict" || action === "halt" || action === "rollback"
 
 const endings: Readonly<Record<Ending["action"], string>> = {
   advance: "advanced",
   extend: "left undecided",
   over: "left undecided",
   hold: "held",
+  restrict: "restricted to its first users",
   halt: "halted",
   rollback: "rolled back",
 }
@@ -84,8 +86,13 @@ function endingOf(lines: readonly ComparisonLine[], basis: Basis, decisions: Pol
   for (const { interval, verdicts, sourceBroken } of evaluationsOf(lines, basis)) {
     began ??= interval.from
     harmed += harmIn(interval.measurements)
-    const { action, because } = actionFor(decisions, verdicts, { sourceBroken })
-    last = { action, because, after: interval.to - began, harmed: Math.round(harmed) }
+    const { action, because, rule } = actionFor(decisions, verdicts, { sourceBroken })
+    last = {
+      action: restricts(decisions, rule) ? "restrict" : action,
+      because,
+      after: interval.to - began,
+      harmed: Math.round(harmed),
+    }
     if (action === "halt" || action === "rollback") return last
   }
   if (last?.action === "advance" || last?.action === "hold") return last

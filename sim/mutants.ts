@@ -94,10 +94,10 @@ if (options.learn) {
   )
 }
 
-/** I1 to I52 and L1 to L7 of docs/internals/simulation.md. */
+/** I1 to I53 and L1 to L9 of docs/internals/simulation.md. */
 const promises = [
-  ...Array.from({ length: 52 }, (_, i) => `I${i + 1}`),
-  ...Array.from({ length: 7 }, (_, i) => `L${i + 1}`),
+  ...Array.from({ length: 53 }, (_, i) => `I${i + 1}`),
+  ...Array.from({ length: 9 }, (_, i) => `L${i + 1}`),
 ]
 const covered = new Set(found.flatMap(rulesOf))
 const survivors = found.filter((one) => !isCaught(one) && one.mutant.equivalent === undefined)

@@ -274,7 +274,7 @@ export class AppendRules {
         return
       }
       case "restore-requested":
-        if (!event.automatic) return
+        if (event.automaticFor === undefined) return
         if (!has("quarantined") || !(has("locked") || (log.locks.get(stream)?.size ?? 0) > 0))
           report("I13", `${event.region} goes back without a lock or a quarantine`)
         return this.#spend(stream, report)

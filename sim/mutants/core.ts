@@ -58,7 +58,10 @@ export const coreMutants: readonly Mutant[] = [
       "spent)",
       { needs: ['"suse"', '"secondRegion":true', '"bad-later"'] },
     ],
-    "a rollback does not lock": ['  lock(draft, rollout, "rollback", why)\n', ""],
+    "a rollback does not lock": [
+      'lockIfMigrated(draft, rollout, why)\n  lock(draft, rollout, "rollback", why)\n',
+      "lockIfMigrated(draft, rollout, why)\n",
+    ],
     "a rollback does not quarantine": [
       '    { type: "quarantined", release: rollout.release, rollout: rollout.number, because: why.because },',
       '    { type: "quarantined", release: "nothing", rollout: rollout.number, because: why.because },',
@@ -86,8 +89,8 @@ export const coreMutants: readonly Mutant[] = [
       { needs: ['"nature":"errors","irreversible":true'] },
     ],
     "a halt keeps the traffic": [
-      'weight: canReturn ? "zero" : "frozen",',
-      'weight: "frozen",',
+      'proposal: undefined, weight: "zero" }',
+      'proposal: undefined, weight: "frozen" }',
       { needs: ['"halt"'], scenario: "a person halts a step" },
     ],
   }),
@@ -339,12 +342,12 @@ export const coreMutants: readonly Mutant[] = [
       "if (instance.condemned)",
     ],
     "the pool that serves is not kept": [
-      "new Set([region.stable, region.active, ...region.kept]",
-      "new Set([region.active, ...region.kept]",
+      "new Set(wantedPools(region))",
+      "new Set(wantedPools({ ...region, stable: undefined }))",
     ],
     "the pool to go back to is not kept": [
-      "new Set([region.stable, region.active, ...region.kept]",
-      "new Set([region.stable, region.active]",
+      "new Set(wantedPools(region))",
+      "new Set(wantedPools({ ...region, kept: [] }))",
     ],
     "a singleton starts beside its predecessor": [
       "if (conflicts) return 0",

@@ -14,6 +14,32 @@ export const historyMutants: readonly Mutant[] = [
       { scenario: "a release fails after its rollout" },
     ],
   }),
+  ...mutantsOf("src/core/evolve/evolve-crashes.ts", {
+    "history: the count of crashes starts again after a minute of uptime": [
+      "rounds: [...record.rounds, at]",
+      "rounds: [...(hasWorked ? [] : record.rounds), at]",
+      { scenario: "a release crashes every two minutes" },
+    ],
+  }),
+  ...mutantsOf("src/core/rollout/supersede.ts", {
+    "way out: a halted irreversible release blocks its fix": [
+      "if (newer === undefined || !(isStuck(rollout) || isInDoubt(rollout))) return",
+      "return",
+      { scenario: "a fix follows a halted irreversible release" },
+    ],
+    "way out: a halted irreversible release gets all users before its fix": [
+      "return sharesRoute(draft, rollout)",
+      "return sharesRoute(draft, rollout) && false",
+      { scenario: "a fix follows a halted irreversible release" },
+    ],
+  }),
+  ...mutantsOf("src/core/status/restrictions.ts", {
+    "way out: the status of a lock lacks its command": [
+      'commandLine(app, { type: "unlock",',
+      'commandLine(app, { type: "pause",',
+      { scenario: "a fix follows a halted irreversible release" },
+    ],
+  }),
   ...mutantsOf("src/core/watch/suspicions.ts", {
     "history: experiments are not limited": [
       ">= maxExperiments",
@@ -76,8 +102,8 @@ export const historyMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/rollout/supersede.ts", {
     "history: a fix waits behind a hold for harm": [
-      "|| isHeldForHarm(rollout) ||",
-      "||",
+      "awaitsRecovery(phase.hold))",
+      '(awaitsRecovery(phase.hold) && phase.hold.why !== "shared-harm"))',
       { scenario: "a fix arrives while a migration does harm" },
     ],
   }),

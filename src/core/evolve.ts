@@ -222,10 +222,14 @@ function happened(app: Application, recorded: Recorded): Application {
     case "release-selected":
       return selected(app, event)
     case "restore-requested":
-      return inRegion(rollbackCounted(app, event, at), event.region, (region) => ({
-        ...region,
-        restore: event.restore,
-      }))
+      return inRegion(
+        event.automaticFor === undefined ? app : rollbackCounted(app, at),
+        event.region,
+        (region) => ({
+          ...region,
+          restore: event.restore,
+        }),
+      )
     case "schedule-assigned":
     case "schedule-removed":
     case "schedule-ran":
@@ -504,7 +508,8 @@ function abortStarted(
 ): Application {
   const rollout = app.rollouts[event.rollout]
   if (!rollout) return app
-  return inRegion(rollbackCounted(app, event, at), rollout.region, (region) => {
+  const counted = event.automatic ? rollbackCounted(app, at) : app
+  return inRegion(counted, rollout.region, (region) => {
     if (region.stable !== event.rollout) return region
     const { restore: _, ...rest } = region
     // Pools that a rollback skips are newer than its target.
@@ -513,12 +518,10 @@ function abortStarted(
   })
 }
 
-const rollbackCounted = (
-  app: Application,
-  { automatic }: { readonly automatic?: boolean },
-  at: Instant,
-): Application =>
-  automatic ? { ...app, automaticRollbacks: [...app.automaticRollbacks, at].slice(-50) } : app
+const rollbackCounted = (app: Application, at: Instant): Application => ({
+  ...app,
+  automaticRollbacks: [...app.automaticRollbacks, at].slice(-50),
+})
 
 function succeeded(app: Application, number: RolloutNumber): Application {
   const rollout = app.rollouts[number]

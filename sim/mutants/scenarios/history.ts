@@ -1,3 +1,4 @@
+import { withAdvisedOperator } from "../../advised-operator.ts"
 import { watchedWorld } from "../../edge-cases.ts"
 import { defaultWorld, stories } from "../../generate-defaults.ts"
 import { referenceAt } from "../../generate-history.ts"
@@ -44,6 +45,15 @@ export const historyScenarios = {
     scenario: defaultWorld(stories.lateErrors(), { init: { traits: ["migrates"], requestsPerSecond: 20 } }),
   },
   "the baseline fails only its probes": { scenario: defaultWorld(stories.failingProbes("good")) },
+  "a release crashes every two minutes": {
+    scenario: defaultWorld(stories.release("crashes-later"), { init: { traits: [], requestsPerSecond: 2 } }),
+  },
+  "a fix follows a halted irreversible release": {
+    scenario: withAdvisedOperator({
+      ...defaultWorld(stories.irreversible("errors")),
+      calmFrom: referenceAt + 200_000,
+    }),
+  },
   "an instance hangs": {
     scenario: defaultWorld({
       releases: [],

@@ -1,6 +1,6 @@
 import fc from "fast-check"
 import { describe, expect, it } from "vitest"
-import { actionsByCaution, type Rule } from "../model/policy.ts"
+import { type Action, actionsByCaution, type Rule } from "../model/policy.ts"
 import { decideAction, type Situation } from "./decide-action.ts"
 import { defaultTable } from "./default-table.ts"
 
@@ -30,11 +30,8 @@ const rule: fc.Arbitrary<Rule> = fc.record({
   }),
   then: fc.constantFrom(...actionsByCaution),
 })
-const caution = (
-  rules: readonly Rule[],
-  situation: Situation,
-  fallback: (typeof actionsByCaution)[number] = "advance",
-) => actionsByCaution.indexOf(decideAction({ fallback, rules }, situation).action)
+const caution = (rules: readonly Rule[], situation: Situation, fallback: Action = "advance") =>
+  actionsByCaution.indexOf(decideAction({ fallback, rules }, situation).action)
 
 describe("the decision table", () => {
   it("never becomes less cautious when a row is added", () => {

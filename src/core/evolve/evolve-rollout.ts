@@ -1,9 +1,11 @@
+import { thresholds } from "../model/thresholds.ts"
 import type { Instant } from "../model/time.ts"
 import type { Recorded } from "../state/events.ts"
 import { crashingWorker } from "../state/restarts.ts"
 import {
   type Evaluation,
   enoughEvidence,
+  isStopped,
   type Phase,
   queueHaltOf,
   type Rollout,
@@ -167,8 +169,15 @@ function resumed(rollout: Rollout, { at, by }: Recorded, isAfresh: true | undefi
     // The previous release crashed too, so these crashes say nothing about this one.
     ...(hold.why === "outage" && { crashes: 0 }),
     ...(by !== "immunity" && crashingWorker(rollout) ? { workersWaived: true } : {}),
+    ...(by !== "immunity" &&
+      isStopped(rollout) &&
+      hasManyRounds(rollout) && { dismissed: [...(rollout.dismissed ?? []), "crashes"] }),
   }
 }
+
+/** An operator who continues such a rollout knows of its crashes. */
+const hasManyRounds = ({ crashRecords = {} }: Rollout): boolean =>
+  Object.values(crashRecords).some(({ rounds }) => rounds.length >= thresholds.crashes.rounds)
 
 /** The same step from its start, with a new window. */
 function afresh(active: Underway, at: Instant): Underway {

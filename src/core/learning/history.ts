@@ -119,6 +119,10 @@ export function learn(history: History, recorded: Recorded): History {
       return inRollout(history, event.rollout, (past) =>
         aborted(past, event, recorded, isTakenBackElsewhere(history, past, at)),
       )
+    case "restore-requested":
+      return inRollout(history, event.automaticFor ?? 0, (past) =>
+        aborted(past, { then: "rolled-back", automatic: true, because }, recorded, false),
+      )
     case "rollout-cancelled":
     case "rollout-superseded":
       return inRollout(history, event.rollout, (past) => ({ ...past, outcome: "no-outcome", endedAt: at }))
@@ -276,7 +280,12 @@ function resumed(
 /** `isFollowing`: the release has just been rolled back in another region, where the decision is recorded. */
 function aborted(
   past: PastRollout,
-  { then, automatic, rejected, because }: Extract<Event, { type: "abort-started" }>,
+  {
+    then,
+    automatic,
+    rejected,
+    because,
+  }: Omit<Extract<Event, { type: "abort-started" }>, "type" | "rollout" | "to">,
   recorded: Recorded,
   isFollowing: boolean,
 ): PastRollout {

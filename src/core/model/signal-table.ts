@@ -145,7 +145,7 @@ export const historySignal = {
     crashes: {
       path: "crashes",
       severity: "failure",
-      finds: "A process keeps crashing after the rollout, far more often than in earlier releases",
+      finds: "A process keeps crashing, far more often than in earlier releases",
     },
   },
 } as const satisfies Omit<SignalDefinition, "source" | "alphaShare">

@@ -76,7 +76,10 @@ export function rollBackByRestore(draft: Draft, rollout: Rollout, why: Retreat):
   if (!previous) return
   const others = otherRegions(draft, rollout, why)
   const restore = { release: previous.release, origin: originOf(previous), reason: why.because }
-  draft.add({ type: "restore-requested", region: rollout.region, restore, automatic: true }, why.because)
+  draft.add(
+    { type: "restore-requested", region: rollout.region, restore, automaticFor: rollout.number },
+    why.because,
+  )
   quarantine(draft, rollout, why)
   lock(draft, rollout, "rollback", why)
   for (const other of others) rollBackOther(draft, other, `${rollout.region}: ${why.because}`, why.automatic)

@@ -184,8 +184,8 @@ export type Event =
       readonly type: "restore-requested"
       readonly region: RegionName
       readonly restore?: Restore
-      /** It counts towards the budget of automatic rollbacks. */
-      readonly automatic?: true
+      /** The live rollout that Immunity rolls back by itself, which counts towards the budget. */
+      readonly automaticFor?: RolloutNumber
     }
   | {
       readonly type: "scaled"

@@ -371,6 +371,11 @@ export const isOpen = ({ phase }: Rollout): boolean =>
 export const queueHaltOf = ({ phase }: Pick<Rollout, "phase">): QueueHalt | undefined =>
   phase.name === "queued" ? phase.halt : undefined
 
+/** Whether it is halted, or waits with a proposed halt or rollback. */
+export const isStopped = ({ phase }: Rollout): boolean =>
+  phase.name === "holding" &&
+  (phase.hold.why === "halted" || phase.hold.proposal === "halt" || phase.hold.proposal === "rollback")
+
 export const isRestricted = ({ phase }: Rollout): boolean =>
   phase.name === "holding" && phase.hold.keepsFirst === true
 

@@ -241,6 +241,37 @@ describe("a good release stays", () => {
   })
 })
 
+describe("a release whose crashes recur during its rollout", () => {
+  function crashing(policy: Policy, changed?: readonly string[]) {
+    const world = served(policy)
+    world.push("b2", policy, changed)
+    world.settle()
+    crashEvery(world, 2 * minute, 3)
+    return world
+  }
+
+  it("is rolled back although its metrics are fine", () => {
+    expect(outcome(crashing(watched()))).toEqual(["a1", 1])
+  })
+
+  it("is halted if it is irreversible", () => {
+    const world = crashing(watched(), ["db/migrate/1.sql"])
+    expect(status(world).sentence).toMatch(/crashed in 3 rounds.*It is not rolled back, because/)
+  })
+
+  it("waits for a gatekeeper, whose answer holds for the whole watch", () => {
+    const world = crashing(
+      watched({ autonomy: { advance: "auto", halt: "auto", rollback: "manual", regions: {} } }),
+    )
+    expect(active(world, "prod")?.phase).toMatchObject({ hold: { proposal: "rollback" } })
+    world.dispatch({ type: "resume", rollout: 2, reason: "it restarts itself" })
+    world.allTheWay()
+    crashEvery(world, 2 * minute, 5)
+    expect(status(world).name).toBe("Healthy")
+    expect(outcome(world)).toEqual(["b2", 0])
+  })
+})
+
 describe("during its rollout, a good release outlasts", () => {
   function baking(policy: Policy) {
     const world = served(policy)

@@ -1,3 +1,5 @@
+import { autonomyOf } from "../decision/autonomy.ts"
+import { stopsRelease } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { formatDuration } from "../model/durations.ts"
 import { crashesEntry } from "../model/history.ts"
@@ -7,45 +9,63 @@ import type { Instant } from "../model/time.ts"
 import { type Recurrence, recurrenceOf, type UsualCrashes } from "../releases/crash-recurrence.ts"
 import { acceptedChanges } from "../releases/intended-changes.ts"
 import { usualCrashes } from "../releases/usual-crashes.ts"
+import { stop } from "../rollout/stop.ts"
 import type { Application, Region } from "../state/application.ts"
 import { isReplacingData } from "../state/data-jobs.ts"
-import { stableIn } from "../state/places.ts"
+import { activeIn, stableIn } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
-import type { Rollout } from "../state/rollout.ts"
+import { isHeldForOutage, isOpen, isStopped, type Rollout } from "../state/rollout.ts"
 import { isAboutFailures } from "../state/suspicion.ts"
+import { actionForHarm } from "./history-findings.ts"
 import { blameLate, obstacleToRollback } from "./late-faults.ts"
-import { endSuspicion } from "./suspicions.ts"
+import { endSuspicion, reportHarm } from "./suspicions.ts"
 import { watchedIn } from "./watch.ts"
 
 /**
- * Rolls back a live release whose crashes recur, or reports why it cannot. The record of earlier releases is the
- * evidence, so this needs neither users nor an experiment.
+ * Stops a release whose crashes recur, during its rollout or its watch, or reports why it cannot. The record of earlier
+ * releases is the evidence, so this needs neither users nor an experiment.
  */
 export function watchCrashes(draft: Draft, region: Region): void {
   const { state, at } = draft
-  const rollout = stableIn(state, region)
-  if (!rollout?.crashRecords || watchedIn(state, region, at) !== rollout) return
-  if (region.maintenance || isReplacingData(state)) return
+  const rollout = watchedIn(state, region, at)
+  if (!rollout?.crashRecords || region.maintenance || isReplacingData(state)) return
   const { suspicion } = rollout
   const found = recurringCrashes(state, rollout).find(({ endsAt }) => at < endsAt)
-  const isReported = suspicion?.symptom.kind === "crashes"
-  if (!found) return isReported ? endSuspicion(draft, rollout, "it no longer keeps crashing") : undefined
-  const report = suspicion?.step === "reported" ? suspicion : undefined
+  if (!found && suspicion?.symptom.kind === "crashes")
+    endSuspicion(draft, rollout, "it no longer keeps crashing")
   // An experiment has shown that the previous release fails in the same way.
-  if (report?.cause === "external" && isAboutFailures(report.symptom)) return
-  // A rollout has one suspicion at a time, so a report replaces only one about a milder problem.
-  const mayReport = !suspicion || (report && !isReported && !isAboutFailures(report.symptom))
-  if (mayReport || obstacleToRollback(draft, rollout, found.symptom) === undefined)
+  const isShared =
+    suspicion?.step === "reported" && suspicion.cause === "external" && isAboutFailures(suspicion.symptom)
+  if (!found || isShared) return
+  if (isOpen(rollout)) return stopRollout(draft, rollout, found.symptom)
+  if (mayReport(rollout) || obstacleToRollback(draft, rollout, found.symptom) === undefined)
     blameLate(draft, rollout, found.symptom, found.symptom.because)
 }
 
-/** When a report ends unless there is another crash. */
-export function crashTimes(app: Application, region: Region): readonly Instant[] {
-  const rollout = stableIn(app, region)
-  return rollout?.suspicion?.symptom.kind === "crashes"
-    ? recurringCrashes(app, rollout).map(({ endsAt }) => endsAt)
-    : []
+/** A rollout has one suspicion at a time, so a report replaces only one about a milder problem. */
+const mayReport = ({ suspicion }: Rollout): boolean =>
+  !suspicion ||
+  (suspicion.step === "reported" &&
+    suspicion.symptom.kind !== "crashes" &&
+    !isAboutFailures(suspicion.symptom))
+
+function stopRollout(draft: Draft, rollout: Rollout, symptom: Symptom): void {
+  if (isStopped(rollout) || isHeldForOutage(rollout)) return
+  const { because } = symptom
+  const action = actionForHarm(rollout)
+  const autonomy = autonomyOf(draft, rollout, action)
+  if (stopsRelease(action) && autonomy !== "dry-run")
+    stop(draft, rollout, { action, autonomy, because, rule: crashesEntry })
+  else if (!rollout.suspicion) reportHarm(draft, rollout, symptom, { cause: "release", because })
 }
+
+/** When a report ends unless there is another crash. */
+export const crashTimes = (app: Application, region: Region): readonly Instant[] =>
+  [stableIn(app, region), activeIn(app, region)].flatMap((rollout) =>
+    rollout?.suspicion?.symptom.kind === "crashes"
+      ? recurringCrashes(app, rollout).map(({ endsAt }) => endsAt)
+      : [],
+  )
 
 type Finding = { readonly symptom: Symptom; readonly endsAt: Instant }
 

@@ -1,15 +1,20 @@
 /**
  * Releases a good commit every day into recorded production noise, and counts experiments and rollbacks:
- * node bench/watch/main.ts NAB/data [--days 1000] [--seed 1]
+ * node bench/watch/main.ts NAB/data [--days 1000] [--seed 1] [--crashes]
  */
 import { parseArgs } from "node:util"
 import { chanceFrom } from "../../src/core/judge/fixtures.ts"
 import { tick, WatchedService, watchedPolicy } from "../../src/engine/history/watched-service.fixture.ts"
+import { crash, type Habit, habits } from "./crashes.ts"
 import { day, type Noise, noisesIn, outagesIn } from "./noise.ts"
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { days: { type: "string", default: "1000" }, seed: { type: "string", default: "1" } },
+  options: {
+    days: { type: "string", default: "1000" },
+    seed: { type: "string", default: "1" },
+    crashes: { type: "boolean", default: false },
+  },
 })
 const [folder] = positionals
 const [days, seed] = [Number(values.days), Number(values.seed)]
@@ -27,18 +32,20 @@ type Result = {
   "experiments: outages": number
 }
 
-function simulate(noise: Noise, length: number, random: () => number): Result {
+function simulate(noise: Noise, habit: Habit | undefined, length: number, random: () => number): Result {
   const service = new WatchedService(random)
   const { world } = service
   const start = world.now
   const outages = outagesIn(length, random)
   let isOutage = false
   let slowdown = 1
+  const promoted = new Set<number>()
   const follow = (): boolean => {
     const at = world.now - start
     isOutage = outages.some(({ from, to }) => from <= at && at < to)
     slowdown = noise.slowdown(at)
     service.requestsPerSecond = noise.rate(at)
+    if (habit && world.region("prod")) crash(service, habit, isOutage, random)
     return false
   }
   service.latency = noise.latency
@@ -62,9 +69,10 @@ function simulate(noise: Noise, length: number, random: () => number): Result {
     world.turn(0)
     service.run(day - before, follow)
     for (const { at, event, because } of world.events.splice(0)) {
+      if (event.type === "rollout-succeeded") promoted.add(event.rollout)
       if (event.type === "rollout-succeeded" && i > 0) result.promoted++
       if (event.type === "abort-started" && event.automatic) {
-        const isLate = world.state.rollouts[event.rollout]?.recomparedAt !== undefined
+        const isLate = promoted.has(event.rollout)
         result[
           isLate ? "rolled back late" : event.then === "not-proven" ? "inconclusive" : "stopped in rollout"
         ]++
@@ -84,10 +92,13 @@ function simulate(noise: Noise, length: number, random: () => number): Result {
 
 const noises = noisesIn(folder)
 const results = Object.fromEntries(
-  noises.map((noise, i) => [
-    noise.name,
-    simulate(noise, Math.ceil(days / noises.length), chanceFrom(seed * 1_000 + i)),
-  ]),
+  noises.map((noise, i) => {
+    const habit = values.crashes ? habits[i % habits.length] : undefined
+    return [
+      habit ? `${noise.name}, ${habit.name}` : noise.name,
+      simulate(noise, habit, Math.ceil(days / noises.length), chanceFrom(seed * 1_000 + i)),
+    ]
+  }),
 )
 const total = (key: keyof Result): number =>
   Object.values(results).reduce((sum, result) => sum + result[key], 0)

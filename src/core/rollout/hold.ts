@@ -81,7 +81,7 @@ export function propose(
     why: "proposal",
     because: decision.because,
     until: undefined,
-    then: `an operator must apply or decline the proposed ${decision.action}`,
+    then: `an operator must approve or decline the proposed ${decision.action}`,
     proposal: decision.action,
     ...(decision.action !== "advance" && decision.rule !== undefined && { rule: decision.rule }),
     weight: "frozen",

@@ -3,6 +3,7 @@ import { isGone } from "../src/core/operations/remove.ts"
 import { serviceWait } from "../src/core/releases/service-changes.ts"
 import type { Application } from "../src/core/state/application.ts"
 import type { Command } from "../src/core/state/input.ts"
+import { proposedStop } from "../src/core/state/proposal.ts"
 import { queueHaltOf, type Rollout, terminal } from "../src/core/state/rollout.ts"
 import { usageSuspicionOf } from "../src/core/state/suspicion.ts"
 import { advisedCommand } from "./advised-operator.ts"
@@ -262,7 +263,10 @@ function attend(cluster: Cluster, state: Application, round: number): void {
     // Good releases go on and bad ones are rolled back; a proposal is applied where a rollback has no target.
     const good = cluster.source.natureOf(rollout.release) === "good"
     const nowhere = rollout.from === undefined || round % 2 === 0
-    if (hold.proposal && (good || nowhere))
+    // Now and then an operator takes the alarm about a bad release for a false one.
+    const declines = proposedStop(rollout) && (good || (round + number) % 4 === 0)
+    if (declines) send({ type: "resume", rollout: number, reason }, `decline-${number}`)
+    else if (hold.proposal && (good || nowhere))
       send({ type: "approve", rollout: number, reason, bound: {} }, `apply-${number}`)
     else if (good || isOldGone(state, rollout))
       send({ type: "resume", rollout: number, reason }, `resume-${number}`)

@@ -491,11 +491,17 @@ export class AppendRules {
     const isOver =
       "window" in phase && phase.window.observed >= policy.compare.for * (1 + phase.window.extensions)
     const isUndecided = evaluation?.decision.rule === "undecided" && isOver
+    const overruled = rollout.overruled?.metrics.map(({ metric }) => metric) ?? []
     const fine =
       evaluation?.stage === "shifting" &&
       evaluation.decision.action === "advance" &&
       evaluation.verdicts.length > 0 &&
-      evaluation.verdicts.every(({ kind }) => kind === "ok" || (isUndecided && kind === "unsure"))
+      evaluation.verdicts.every(
+        ({ kind, metric }) =>
+          kind === "ok" ||
+          (isUndecided && kind === "unsure") ||
+          (kind !== "nodata" && overruled.includes(metric)),
+      )
     if (!fine) return report("I27", `rollout ${rollout.number} left step ${step + 1} without a pass`)
     if (isUndecided || rollout.policy.run.health.runs) return
     const served = Object.values(this.#world.server.instances.size > 0 ? this.#served(rollout) : {}).reduce(

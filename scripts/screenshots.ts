@@ -76,6 +76,8 @@ async function captureStates(): Promise<void> {
   const funnel = `/a/lamps/r/${(await scenario.withDeadButton()).number}`
   await capture({ funnel, "suggested-metrics": funnel })
   await capture({ "halted-in-queue": `/a/notes/r/${(await scenario.withDestructiveMigration()).number}` })
+  const proposal = `/a/cart/r/${(await scenario.withProposedRollback()).number}`
+  await capture({ proposal, "decline-form": proposal, "app-proposal": "/a/cart" })
   const commit = scenario.breakCheckout()
   await scenario.approve(commit)
   const { number } = await scenario.rollout(commit, "rolled-back")
@@ -122,6 +124,7 @@ async function takeScreenshots(): Promise<readonly string[]> {
     await page.route(`${cluster.url}/`, (route) => route.fulfill({ body, contentType: "text/html" }))
     await page.goto(cluster.url)
     if (name === "unlock-form") await page.locator("summary", { hasText: "Unlock" }).click()
+    if (name === "decline-form") await page.locator("summary", { hasText: "Decline" }).click()
     if (name === "suggested-metrics") await page.locator("summary", { hasText: "suggested" }).click()
     if (name === "canary")
       for (const hasText of ["Signals and endpoints", "latency"])

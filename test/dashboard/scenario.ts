@@ -19,6 +19,16 @@ lock: { preventiveAction: true }
 ${rest}
 `
 
+const sendRequests = (url: string): NodeJS.Timeout =>
+  setInterval(() => {
+    for (const request of requests) {
+      const [method = "", path] = request.split(" ")
+      fetch(url + path, { method })
+        .then((response) => response.text())
+        .catch(() => undefined)
+    }
+  }, 80)
+
 /** A real installation with a shop under load, for the dashboard's browser tests and screenshots. */
 export class Scenario {
   readonly cluster: Cluster
@@ -37,7 +47,7 @@ export class Scenario {
   - { name: production, listen: ${production}, size: 2, gate: button, canary: [25%, 50%, 100%], bake: 2s,
       compare: { for: ${stepSeconds}s, warmup: 0s, minSamples: 30, extensions: 20, undecided: { harm: 300/min } } }`,
       )
-    const cluster = await Cluster.open(5, shop, { app: source })
+    const cluster = await Cluster.open(6, shop, { app: source })
     cluster.serve()
     await cluster.until("the server", () => cluster.call("GET", "/healthz"), slowMinute)
     return new Scenario(cluster)
@@ -53,14 +63,7 @@ export class Scenario {
     await this.cluster.add(this.cluster.plane, "shop")
     await this.approve(commit)
     await this.rollout(commit, "succeeded")
-    this.#load = setInterval(() => {
-      for (const request of requests) {
-        const [method = "", path] = request.split(" ")
-        fetch(this.shopUrl + path, { method })
-          .then((response) => response.text())
-          .catch(() => undefined)
-      }
-    }, 80)
+    this.#load = sendRequests(this.shopUrl)
     return commit
   }
 
@@ -123,6 +126,22 @@ export class Scenario {
     return this.until("the halt", ({ rollouts }) => rollouts.find(({ tone }) => tone === "bad"), "notes")
   }
 
+  /** Adds the application `cart`, and returns a rollout whose rollback is proposed to an operator. */
+  async withProposedRollback(): Promise<RolloutSummary> {
+    const { cluster } = this
+    const rest = `autonomy: { rollback: manual }\nregions:\n  - { name: production, listen: ${cluster.ports[6]}, bake: 0s, compare: { for: 1m, warmup: 0s } }`
+    const repository = cluster.repositoryOf("cart", source, pipeline("cart", rest))
+    const first = this.commit("Open the cart", {}, repository)
+    await cluster.add(cluster.plane, "cart", repository)
+    await this.rollout(first, "succeeded", "cart")
+    const load = sendRequests(`http://127.0.0.1:${cluster.ports[6]}`)
+    try {
+      return await this.rollout(this.breakCheckout(repository), "holding", "cart")
+    } finally {
+      clearInterval(load)
+    }
+  }
+
   commit(
     subject: string,
     files: Readonly<Record<string, string>> = {},
@@ -135,10 +154,14 @@ export class Scenario {
     return git(repository, "rev-parse", "--short=7", "HEAD").trim()
   }
 
-  breakCheckout(): string {
-    return this.commit("Apply coupons at checkout", {
-      "checkout.js": "export const total = (cart) => 40 - cart.coupon.discount\n",
-    })
+  breakCheckout(repository = this.cluster.repository): string {
+    return this.commit(
+      "Apply coupons at checkout",
+      {
+        "checkout.js": "export const total = (cart) => 40 - cart.coupon.discount\n",
+      },
+      repository,
+    )
   }
 
   async breakBuild(): Promise<string> {

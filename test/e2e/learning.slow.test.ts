@@ -117,7 +117,8 @@ describe("operators approve actions until their record makes them automatic", ()
     const withoutData = `${text}metrics: { list: { error_rate: { tolerate: 90pp }, latency_p95: { tolerate: 9000% } } }\n`
     writeFileSync(file, withoutData)
     const other = await run("replay", "papi", "--policy", file)
-    const wouldGoOn = /papi#\d+ shifting would continue: error_rate: .* requests failed/
+    const wouldGoOn =
+      /papi#\d+ shifting would be [a-z ]+ instead of rolled back: error_rate: .* requests failed/
     expect(other.stdout).toMatch(wouldGoOn)
     const commit = cluster.commit("judge milder", "none", { "immunity.yaml": withoutData })
     const { number } = await newest(commit, "succeeded", "baking", "shifting")

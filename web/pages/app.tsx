@@ -39,8 +39,7 @@ export function AppPage(props: PageProps<"app">): VNode {
           )}
           {waiting && (
             <a class="button primary" href={`/a/${app.app}/r/${waiting.number}`}>
-              Review {waiting.proposal && `the proposed ${waiting.proposal} of `}
-              {waiting.commit}
+              Review {waiting.proposal ? `the proposed ${waiting.proposal}` : waiting.commit}
             </a>
           )}
           {app.external?.canRollBack && <CommandForm app={app.app} command="rollback-analysis" primary />}

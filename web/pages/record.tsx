@@ -15,7 +15,9 @@ export function RecordPage(props: PageProps<"record">): VNode {
   const reviewed = decisions.filter(({ right }) => right !== undefined)
   const automation = actions.map(({ action, automatic, advice, sentence }) => (
     <li>
-      <p class="grow">{sentence}.</p>
+      <p class="grow">
+        <strong>{capitalize(action)}</strong>: {sentence}.
+      </p>
       {(advice !== "wait" || automatic) && (
         <CommandForm
           app={app}

@@ -64,6 +64,8 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
 /** The reader of a stopped rollout looks for its cause, which must fit on the first screen of a laptop. */
 function CauseFirst(props: PageProps<"rollout">): VNode {
   const { summary, tests, releaseCommand } = props.rollout
+  // While a proposal is open there is no incident to sum up yet, and the present traffic matters more.
+  const isStopped = summary.tone === "bad"
   const hasFailedJob = [releaseCommand, ...tests].some((job) => job?.passed === false)
   return (
     <>
@@ -74,13 +76,14 @@ function CauseFirst(props: PageProps<"rollout">): VNode {
         {(props.errors.length > 0 || props.log) && <LoggedErrors {...props} />}
         <Changes {...props} />
       </div>
-      {summary.startedAt !== undefined && <Incident {...props} />}
+      {!isStopped && <Progress {...props} />}
+      {isStopped && summary.startedAt !== undefined && <Incident {...props} />}
       <Funnel {...props} />
       <MigrationTrial {...props} />
       <Exploration {...props} />
       {summary.startedAt === undefined && <Incident {...props} />}
       <Coverage {...props} />
-      <Progress {...props} />
+      {isStopped && <Progress {...props} />}
       <Migration {...props} />
       {summary.startedAt !== undefined && <Signals {...props} />}
       {!hasFailedJob && <Checks {...props} />}
@@ -115,7 +118,8 @@ function CoverageFirst(props: PageProps<"rollout">): VNode {
 
 function Status(props: PageProps<"rollout">): VNode {
   const { app, summary, status, major, search, newRules } = props.rollout
-  const { wait } = summary
+  // The answers to a proposal say what comes next.
+  const wait = isStop(summary.proposal) && summary.weight > 0 ? undefined : summary.wait
   return (
     <div class={`notice ${summary.tone}`}>
       <p>

@@ -49,7 +49,7 @@ function pipelineRegionView(
         }
       : undefined,
     waitsFor:
-      (moves ? summaryOf(app, newest).wait?.for : undefined) ??
+      (moves ? waitOf(summaryOf(app, newest)) : undefined) ??
       lockIn(app, region, newest?.phase.name === "queued"),
   }
 }
@@ -104,3 +104,6 @@ function lockIn(app: Application, { name }: Region, isQueued: boolean): string |
   )
   return isHere ? "an operator to release the lock" : undefined
 }
+
+const waitOf = ({ proposal, wait }: ReturnType<typeof summaryOf>): string | undefined =>
+  proposal && wait ? `a decision on the proposed ${proposal} (${wait.for})` : wait?.for

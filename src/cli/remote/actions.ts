@@ -1,5 +1,6 @@
 import type { Command } from "commander"
 import type { AppView, RolloutView } from "../../api/contract/views.ts"
+import { incidentFindings } from "../../core/model/lock-outcome.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print } from "../../lib/terminal.ts"
 import { consent } from "../consent.ts"
@@ -216,6 +217,8 @@ type Incident = ActionOptions & { readonly release?: string; readonly at?: strin
 async function reportIncident(target: string | undefined, options: Incident): Promise<void> {
   const { release, reason, at, finding = "bad" } = options
   const { app, number } = split(target ?? release ?? "")
+  if (!incidentFindings.includes(finding))
+    throw new Stop(exit.usage, `--finding must be one of ${incidentFindings.join(", ")}, not "${finding}"`)
   const consequences = commands["report-incident"].consequences?.({ finding }) ?? []
   const what = finding === "bad" ? "caused an incident" : "was not at fault"
   await consent(options, `report that ${app}#${number} ${what}`, consequences)

@@ -36,10 +36,15 @@ export function addRecord(program: Command): void {
       for (const decision of dry) printDecision(decision)
       const known = dry.filter(({ right }) => right !== undefined)
       if (dry.length === 0) line("No dry-run decisions yet. Enable them with autonomy: { default: dry-run }")
-      else
+      else {
+        const correct = known.filter(({ right }) => right).length
+        line()
         line(
-          `\n${known.filter(({ right }) => right).length} of ${known.length} decisions with a known outcome were correct`,
+          known.length === 0
+            ? "No outcome has been confirmed yet."
+            : `${correct} of ${known.length} decisions with a known outcome were correct`,
         )
+      }
       askForOutcomes(dry)
     })
   })
@@ -78,11 +83,12 @@ function askForOutcomes(decisions: RecordView["decisions"]): void {
     .toSorted((a, b) => Number(a.action === "advance") - Number(b.action === "advance"))
     .filter((one, i, all) => all.findIndex(({ rollout }) => rollout === one.rollout) === i)
   for (const { rollout, commit, action, because, confirm } of open.slice(0, maxQuestions)) {
-    line(`\nWas #${rollout} (${commit}) bad? Immunity decided on ${action}: ${because}`)
+    line()
+    line(`Was #${rollout} (${commit}) bad? Immunity decided on ${action}: ${because}`)
     line(`  yes: ${confirm?.bad}`)
     line(`  no:  ${confirm?.good}`)
   }
-  if (open.length > maxQuestions) line(`\nUnconfirmed outcomes besides these: ${open.length - maxQuestions}`)
+  if (open.length > maxQuestions) line(`Unconfirmed outcomes besides these: ${open.length - maxQuestions}`)
 }
 
 const shareOf = ({ right, of }: Rate): string => (of === 0 ? "-" : `${right} of ${of}`)

@@ -43,7 +43,7 @@ function consultTable(draft: Draft, check: Check): Decision {
     failingInstances: describeFailingInstances(draft, check),
     isIrreversible: cannotRollBack(draft, rollout),
   })
-  const overruled = check.verdicts.filter((one) => one.kind === "worse" && isOverruled(rollout, one))
+  const overruled = check.verdicts.filter((one) => isOverruled(rollout, one))
   const reason =
     action === "advance" && overruled.length > 0
       ? `nothing is worse except what an operator has overruled: ${overruled.map(({ metric }) => metric).join(", ")}`

@@ -1,5 +1,5 @@
 import { Type } from "typebox"
-import type { LockOutcome } from "../../../core/model/lock-outcome.ts"
+import { incidentFindings, type LockOutcome } from "../../../core/model/lock-outcome.ts"
 import { define } from "../definition.ts"
 import { Done, reason, strict } from "../fields.ts"
 
@@ -28,7 +28,7 @@ export const learningCommands = {
         finding: Type.Optional(
           Type.Unsafe<LockOutcome | "good">(
             Type.Union(
-              ["bad", "good", "false-alarm", "other"].map((one) => Type.Literal(one)),
+              incidentFindings.map((one) => Type.Literal(one)),
               { description: "bad (the default); good or false-alarm; or other, if it was not the cause" },
             ),
           ),

@@ -110,6 +110,24 @@ describe("a declined proposal lets the rollout finish on the same evidence", () 
     expect(rollout().phase.name).toBe("succeeded")
   })
 
+  it("a crashing worker", () => {
+    const processes = [{ name: "worker", start: "node worker.js", size: 1 }]
+    const { world, rollout, decline, proposed } = canary({ processes })
+    const crash = () => {
+      for (const { id, process, pool } of world.instances("prod"))
+        if (process === "worker" && pool === rollout().number) world.crash(id)
+      world.turn(10_000)
+      world.settle()
+    }
+    judge(world, [ok])
+    for (let i = 0; i < 3; i++) crash()
+    expect(proposed()).toBe("rollback")
+    decline()
+    crash()
+    judge(world, [ok], 2)
+    expect(rollout().phase.name).toBe("succeeded")
+  })
+
   it("a leak", () => {
     const signals = { enabled: [], history: true, accept: [] } as const
     const { world, rollout, decline, proposed } = canary({ signals })

@@ -262,7 +262,8 @@ export const applicationCommands = {
     method: "post",
     role: "release",
     path: "/v1/apps/{app}/resume",
-    summary: "Resume a paused application, or a held rollout such as shop#7",
+    summary:
+      "Resume a paused application or a held rollout such as shop#7, or decline its proposed halt or rollback",
     body: Reason,
     response: Done,
     toCommand: (_, { reason }) => ({ type: "resume", rollout: undefined, reason }),

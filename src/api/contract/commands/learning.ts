@@ -1,5 +1,5 @@
 import { Type } from "typebox"
-import { incidentFindings, type LockOutcome } from "../../../core/model/lock-outcome.ts"
+import type { LockOutcome } from "../../../core/model/lock-outcome.ts"
 import { define } from "../definition.ts"
 import { Done, reason, strict } from "../fields.ts"
 
@@ -7,6 +7,9 @@ const action = Type.Unsafe<"advance" | "halt" | "rollback">(
   Type.Union(["advance", "halt", "rollback"].map((name) => Type.Literal(name))),
 )
 const Automation = Type.Object({ action, reason }, strict)
+
+/** What an operator may say about any release. `good` stands for `false-alarm` where there was no alarm. */
+export const incidentFindings: readonly string[] = ["bad", "good", "false-alarm", "other"]
 
 /** Commands to report incidents and to grant or withdraw automation. */
 export const learningCommands = {

@@ -57,7 +57,7 @@ describe.concurrent("with the file that init writes and no users", { timeout: 30
     async ({ expect, onTestFinished }) => {
       const cluster = await open(
         {
-          start: { dockerfile: "Dockerfile" },
+          start: { dockerfile: "Dockerfile", context: "." },
           processes: [{ name: "worker", start: "node worker.cjs", isSingleton: false }],
         },
         { DOCKER_HOST: `unix://${engine?.socket}` },

@@ -35,7 +35,7 @@ type PendingWork = { readonly rule: string; readonly reason: string }
 export function pendingWork(cluster: Cluster): PendingWork | undefined {
   const { check, planes, scenario, server, store } = cluster
   for (const plane of planes) if (!plane.up) return pending("L1", `${plane.name} is down`)
-  const stuck = missingFix(cluster)
+  const stuck = missingFix(cluster, check)
   if (stuck) return pending("L8", stuck)
   if ([...server.instances.values()].some((one) => isCrashing(cluster, one)))
     return pending("L1", "a release is still crashing")

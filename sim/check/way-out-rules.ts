@@ -2,16 +2,15 @@ import { commitOf } from "../../src/core/model/configuration.ts"
 import { stableIn } from "../../src/core/state/places.ts"
 import { statusOf } from "../../src/core/status/status.ts"
 import type { StoredEvent } from "../../src/ports/journal.ts"
-import type { Cluster } from "../cluster.ts"
 import { epoch } from "../policy.ts"
 import { commitId } from "../source.ts"
 import type { World } from "../world.ts"
 import type { Findings } from "./findings.ts"
 
 /** L8: why the good commit of an operator who follows the status is not live yet; undefined once it is. */
-export function missingFix({ check, scenario, timeline }: Cluster): string | undefined {
+export function missingFix({ scenario, timeline }: World, { log }: Findings): string | undefined {
   for (const { name, releases } of scenario.followsAdvice ? scenario.apps : []) {
-    const state = check.log.state(name)
+    const state = log.state(name)
     const fix = commitId(name, releases.length - 1)
     const behind = state?.regions.find((region) => commitOf(stableIn(state, region)?.release ?? "") !== fix)
     if (!state || !behind) continue

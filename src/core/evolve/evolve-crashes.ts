@@ -85,7 +85,9 @@ const wasAskedToStop = ({ code, signal }: Exit): boolean => signal === "SIGTERM"
 function withCrash(record: CrashRecord, crash: Crash, isExplained: boolean): CrashRecord {
   const { at, startedAt, wasHealthy, example } = crash
   const hasWorked = wasHealthy && crash.uptime >= stableAfter
-  const isRecurrence = startedAt >= (record.latestRound ?? 0) && (hasWorked || !record.hasWorked)
+  const { latestRound = 0 } = record
+  const isRecurrence =
+    startedAt >= latestRound && (hasWorked || (!record.hasWorked && at - latestRound >= coincidence))
   const beginsRound = wasHealthy && !crash.isOnPurpose && (isRecurrence || record.latestRound === undefined)
   const latest = record.recent.at(-1)
   const isSimultaneous = latest !== undefined && startedAt < latest && at - latest < moment
@@ -109,10 +111,9 @@ const isServiceFailing = ({ services = [] }: Application, { name }: Region, at: 
       (report.state !== "ready" || at - report.at < coincidence),
   )
 
+/** A pool that cannot start at all keeps failing, whatever its dependencies do. */
 const hasJustCrashed = (pool: Rollout | undefined, at: Instant): boolean =>
-  Object.values(pool?.crashRecords ?? {}).some(
-    ({ latestRound }) => latestRound !== undefined && at - latestRound < coincidence,
-  )
+  Object.values(pool?.restarts ?? {}).some((latest) => !latest.failedStarts && at - latest.at < coincidence)
 
 const earlier = (times: readonly Instant[], at: Instant): readonly Instant[] =>
   times.filter((time) => at - time >= coincidence)

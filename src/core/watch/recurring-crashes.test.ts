@@ -56,11 +56,10 @@ describe("a live release whose crashes recur", () => {
   ])("is rolled back in the third round: %s, every %d minutes", (type, minutes) => {
     const world = promoted()
     // Young instances have not shown yet that the release can work.
-    const period = minutes < 1 ? 0 : minutes * minute
     for (const { id } of minutes < 1 ? instancesOf(world, "b2", type) : [])
       world.dispatch({ type: "replace-instance", instance: id, reason: "test" })
     world.settle()
-    expect(crashEvery(world, period, 5, type)).toBe(3)
+    expect(crashEvery(world, minutes * minute, 5, type)).toBe(3)
     expect(outcome(world)).toEqual(["a1", 1])
     expect(status(world).sentence).toMatch(/crashed in 3 rounds within .*, and earlier releases had none in/)
   })
@@ -293,6 +292,14 @@ describe("during its rollout, a good release outlasts", () => {
     world.turn(minute)
     world.allTheWay()
     expect(outcome(world)).toEqual(["b2", 0])
+  })
+
+  it("a brief outage in its first minute", () => {
+    const world = served(watched({ processes: [] }))
+    world.push("b2", watched({ processes: [] }))
+    world.settle()
+    expect(crashEvery(world, 0, 4)).toBeUndefined()
+    expect(world.state.rollouts[2]?.crashes).toBeGreaterThanOrEqual(3)
   })
 
   it("the exits of an application that is only a worker", () => {

@@ -1,3 +1,4 @@
+import { locksRegion } from "../conditions/blockers.ts"
 import { type Condition, ofKind } from "../conditions/condition.ts"
 import { lastWeight } from "../instances/schedule.ts"
 import { formatDuration } from "../model/durations.ts"
@@ -104,6 +105,12 @@ function queueSentence(app: Application, rollout: Rollout): string | undefined {
   if (phase.halt) return `${release} is halted before it is deployed to ${region}: ${phase.halt.because}.`
   const progress = pendingCheck(rollout)?.progress(rollout)
   if (progress) return `${release} is ${progress.clause}.`
+  if (
+    rollout.purpose === "deploy" &&
+    !needsOperator(rollout) &&
+    app.locks.some((lock) => locksRegion(app, lock, region))
+  )
+    return `${release} is queued for ${region}, which is locked.`
   const clause = needsOperator(rollout) && explorationClause(app, rollout)
   return clause ? `${phaseSentence(rollout, undefined)} It was ${clause}.` : undefined
 }

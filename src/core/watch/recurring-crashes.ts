@@ -88,7 +88,7 @@ function recurringCrashes(app: Application, rollout: Rollout): readonly Finding[
 
 function compare({ rounds, since, latest }: Recurrence, usual: UsualCrashes): string {
   const own = `crashed in ${rounds} rounds within ${formatDuration(latest - since)}`
-  if (usual.observed === 0) return `${own}, and earlier releases did not have it`
+  if (usual.observed === 0) return `${own}, and earlier releases have no record of it`
   return `${own}, and earlier releases had ${usual.rounds === 0 ? "none" : usual.rounds} in ${formatDuration(usual.observed)}`
 }
 

@@ -9,6 +9,7 @@ import { isInterruptible } from "../../core/rollout/release-command.ts"
 import { fallbackPool } from "../../core/rollout/rollback.ts"
 import type { Application } from "../../core/state/application.ts"
 import { nameOf } from "../../core/state/names.ts"
+import { isDisplaced } from "../../core/state/places.ts"
 import { proposedStop } from "../../core/state/proposal.ts"
 import { type Rollout, regionPolicy, terminal } from "../../core/state/rollout.ts"
 import { percent } from "../../core/status/text.ts"
@@ -51,10 +52,10 @@ export function consequencesOf(app: Application, rollout: Rollout, action: strin
         ...locks(rollout, "halt"),
       ]
     case "rollback":
-      if (terminal(phase) && phase.name !== "succeeded")
+      if (terminal(phase) && phase.name !== "succeeded" && !isDisplaced(app, rollout))
         return [...releaseCommandConsequences(app, rollout, isInterruptible(app, rollout, at), at)]
       return (
-        fromArtifact(app, rollout, at) ?? [
+        fromPlan(app, rollout, at) ?? [
           ...trafficBack(app, rollout),
           ...releaseCommandConsequences(app, rollout, isInterruptible(app, rollout, at), at),
           ...elsewhere(app, rollout),
@@ -105,8 +106,9 @@ function declining(rollout: Rollout, commit: string): string[] {
   ]
 }
 
-function fromArtifact(app: Application, rollout: Rollout, at: Instant): string[] | undefined {
-  if (rollout.phase.name !== "succeeded" || fallbackPool(app, rollout) !== undefined) return undefined
+function fromPlan(app: Application, rollout: Rollout, at: Instant): string[] | undefined {
+  const needsArtifact = rollout.phase.name === "succeeded" && fallbackPool(app, rollout) === undefined
+  if (!needsArtifact && !isDisplaced(app, rollout)) return undefined
   const plan = rollbackPlan(app, { type: "rollback", rollout: rollout.number, reason: "plan" }, at)
   return "code" in plan ? undefined : plan.consequences
 }

@@ -11,6 +11,7 @@ import { recoveryAdvice, whyBehind } from "../../core/operations/stale-journal.t
 import { awaitsApproval, explainQueueHalt, pendingCheck } from "../../core/rollout/queued-checks.ts"
 import type { Application } from "../../core/state/application.ts"
 import { nameOf } from "../../core/state/names.ts"
+import { isDisplaced } from "../../core/state/places.ts"
 import { proposedStop } from "../../core/state/proposal.ts"
 import {
   type Rollout,
@@ -242,7 +243,9 @@ function actionsFor(app: Application, rollout: Rollout): string[] {
   if (phase.name === "holding") {
     const declines = proposedStop(rollout) ? ["resume"] : []
     const decisions = phase.hold.proposal !== undefined ? ["approve", ...declines, "reject"] : ["resume"]
-    return phase.hold.why === "halted" ? [...decisions, "rollback"] : [...decisions, "halt", "rollback"]
+    return phase.hold.why === "halted" && !phase.hold.keepsFirst
+      ? [...decisions, "rollback"]
+      : [...decisions, "halt", "rollback"]
   }
   if (underway(phase)) return ["halt", "rollback"]
   const serving = app.regions.find((region) => region.name === rollout.region)?.stable === rollout.number
@@ -252,7 +255,7 @@ function actionsFor(app: Application, rollout: Rollout): string[] {
   if (phase.name === "succeeded")
     return [...(back ? ["rollback"] : wasRolledBack ? ["retry"] : []), ...dismiss]
   const search = whyNotBisect(app, rollout) === undefined ? ["bisect"] : []
-  const stop = app.releaseJob?.rollout === rollout.number ? ["rollback"] : []
+  const stop = app.releaseJob?.rollout === rollout.number || isDisplaced(app, rollout) ? ["rollback"] : []
   return ["rolled-back", "failed", "not-proven", "cancelled"].includes(phase.name)
     ? ["retry", ...search, ...stop]
     : stop

@@ -165,6 +165,7 @@ function ended({ phase, asks }: RolloutSummary, requested: string): number | und
     case "cancelled":
       return requested === "halt" || requested === "rollback" ? exit.ok : exit.refused
     case "superseded":
+      return requested === "rollback" ? exit.ok : exit.undecided
     case "not-proven":
       return exit.undecided
     case "holding":

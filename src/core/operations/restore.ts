@@ -11,7 +11,7 @@ import { supersede } from "../rollout/supersede.ts"
 import type { Application, Region, Release } from "../state/application.ts"
 import { isReplacingData, isStopped } from "../state/data-jobs.ts"
 import type { Command } from "../state/input.ts"
-import { activeIn, productionRegions, stableIn } from "../state/places.ts"
+import { activeIn, isDisplaced, productionRegions, stableIn } from "../state/places.ts"
 import { scaleForRollback } from "../state/process-types.ts"
 import { allTraffic, isOpen, type Rollout, underway } from "../state/rollout.ts"
 import { nextAttempt } from "./promotion.ts"
@@ -68,7 +68,7 @@ export function rollbackRollout(draft: Draft, rollout: Rollout, reason: string):
   const own = draft.region(rollout.region)
   if (isReplacingData(state) && rollout.phase.name === "succeeded")
     return refuse("wrong-phase", "a snapshot is being restored; try again when that has finished")
-  if (own?.displaced?.pool === rollout.number && rollBackDisplaced(draft, own.name, reason)) return undefined
+  if (isDisplaced(state, rollout) && rollBackDisplaced(draft, rollout.region, reason)) return undefined
   const needsArtifact =
     own?.stable === rollout.number && own.active === undefined && fallbackPool(state, rollout) === undefined
   if (!needsArtifact || !productionRegions(state).includes(own)) {

@@ -83,6 +83,9 @@ export const activeIn = ({ rollouts }: Application, { active }: Region): Rollout
 export const displacedIn = ({ rollouts }: Application, { displaced }: Region): Rollout | undefined =>
   displaced && rollouts[displaced.pool]
 
+export const isDisplaced = ({ regions }: Application, { number }: Rollout): boolean =>
+  regions.some(({ displaced }) => displaced?.pool === number)
+
 /** The newest rollout that has left the queue of a region, whatever became of it. */
 export const lastStartedIn = ({ rollouts }: Application, region: RegionName): Rollout | undefined =>
   Object.values(rollouts).findLast((one) => one.region === region && one.startedAt !== undefined)

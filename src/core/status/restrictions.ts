@@ -7,10 +7,10 @@ import { shortCommit } from "../model/ids.ts"
 import { addAgain } from "../operations/remove.ts"
 import { recoveryAdvice, whyBehind } from "../operations/stale-journal.ts"
 import { acceptAdvice } from "../releases/intended-changes.ts"
-import type { Application, Lock } from "../state/application.ts"
+import type { Application, Lock, Region } from "../state/application.ts"
 import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
-import { placesOf, stableIn } from "../state/places.ts"
-import { isRestricted, type Rollout } from "../state/rollout.ts"
+import { activeIn, placesOf, stableIn } from "../state/places.ts"
+import { isRestricted, isStopped, type Rollout } from "../state/rollout.ts"
 import { blockOf } from "../state/soundness.ts"
 import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
 import { acceptable, activeRollouts } from "./operator-actions.ts"
@@ -85,7 +85,7 @@ export function locked(situation: Situation): Description | undefined {
       : []
   const accept = rollout && acceptAdvice(app, rollout)
   const isAffected = app.regions.some(
-    (region) => region.maintenance || region.displaced || mustNotWrite(app, region.name),
+    (region) => region.maintenance || servesStoppedRelease(app, region) || mustNotWrite(app, region.name),
   )
   const first = accept ? `${accept}. Otherwise` : "Review the change, then"
   const steps = joinSentences([
@@ -105,6 +105,15 @@ export function locked(situation: Situation): Description | undefined {
     reminder: joinSentences([sentence, exposure, steps]),
     rollout: lock.rollout,
   }
+}
+
+/** Whether a release has users although it is halted or displaced, which another rollout's lock must not hide. */
+function servesStoppedRelease(app: Application, region: Region): boolean {
+  const active = activeIn(app, region)
+  return (
+    region.displaced !== undefined ||
+    (active !== undefined && isStopped(active) && Boolean(region.weights[active.number]))
+  )
 }
 
 /** How far a fix has come, or will come before the lock is released. */

@@ -5,7 +5,7 @@ import { describeIrreversibleChange } from "../releases/irreversible-change.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import type { Application } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
-import { isOpen, type Rollout } from "../state/rollout.ts"
+import type { Rollout } from "../state/rollout.ts"
 import { acceptable } from "./operator-actions.ts"
 
 /**
@@ -34,7 +34,7 @@ export function rollbackAdvice(
   if (!isSingle && !isAccepted({ type: "rollback-app", reason: "WHY" })) return undefined
   const command = `immunity rollback ${app.app}${isSingle ? `#${number}` : ""} --reason WHY`
   const risk =
-    isOpen(rollout) && rollout.hadTraffic && isIrreversible(app, rollout)
+    phase.name !== "succeeded" && rollout.hadTraffic && isIrreversible(app, rollout)
       ? describeIrreversibleChange(app, rollout)
       : obstacle?.because
   return risk && !isExplained

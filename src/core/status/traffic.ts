@@ -81,7 +81,16 @@ function errorsIn(situation: Situation, isProduction: boolean): readonly Descrip
 /** The error rate covers the last minute, which must not suggest a second rollback. */
 function recentRollback({ app, at }: Situation, region: Region): Description | undefined {
   const latest = Object.values(app.rollouts).findLast((one) => one.region === region.name && one.hadTraffic)
-  if (latest?.phase.name !== "rolled-back" || at - latest.phase.at > 30_000) return undefined
+  if (!latest) return undefined
+  const { phase, release } = latest
+  // A displaced release that an operator has rolled back keeps its phase.
+  const endedAt =
+    phase.name === "rolled-back"
+      ? phase.at
+      : phase.name === "superseded"
+        ? app.quarantine[release]?.at
+        : undefined
+  if (endedAt === undefined || at - endedAt > 30_000) return undefined
   return {
     sentence: `This includes the time before ${shortCommit(latest.release)} was rolled back.`,
     action: `Check that the errors stop: immunity status ${app.app}`,

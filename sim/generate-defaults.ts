@@ -88,7 +88,9 @@ export function generateWithDefaults(seed: number): Scenario {
   // An agent cannot copy the data of instances that run on a platform.
   const managed = faulty.managed && !apps[0]?.init?.traits.includes("copies")
   const scenario = { ...faulty, managed, apps, happenings, calmFrom: Math.max(calmFrom, faulty.calmFrom) }
-  return chance.chance("follows advice", 0.3) ? withAdvisedOperator(scenario) : scenario
+  // A fix would replace the release before the clients of its story return.
+  const mayBeFixed = story.init?.clientsReturnAt === undefined
+  return mayBeFixed && chance.chance("follows advice", 0.3) ? withAdvisedOperator(scenario) : scenario
 }
 
 /** A project that has what the story needs, and other traits by chance. */

@@ -71,9 +71,11 @@ export class DataJobs {
   begin(job: JobSpec): Work | undefined {
     if (job.kind === "build" || job.kind === "test" || job.kind === "verify-backup") return undefined
     if (job.kind === "bridge") {
-      const outcome = this.#world.chance.chance(`bridge:${job.id}`, 0.1)
-        ? failed
-        : ({ kind: "passed" } as const)
+      // It would fail the operators' only fix, which follows the last fault.
+      const outcome =
+        !this.#world.source.hasFixes && this.#world.chance.chance(`bridge:${job.id}`, 0.1)
+          ? failed
+          : ({ kind: "passed" } as const)
       return { forMs: 500, end: () => outcome }
     }
     if (job.kind === "task") return this.#task(job)

@@ -133,10 +133,10 @@ const faultyFates: Readonly<Record<FatedKind, readonly Fate[]>> = {
 }
 
 /** Consecutive seeds take these in turn, so that a few of them meet every outcome. Gaps are for other stories. */
-const turns: readonly (((chance: Chance) => Story) | undefined)[] = [
+const turns: readonly (((chance: Chance, round: number) => Story) | undefined)[] = [
   (chance) => inQueue(chance, dataStories.migration("destructive"), "rotate-secret"),
   (chance) => withSchedule(restoring(chance, [], [])),
-  (chance) => diverting(chance, 0),
+  (chance, round) => diverting(chance, round, 0),
   (chance) => restoring(chance, [], ["unknown"]),
   undefined,
   (chance) => inQueue(chance, dataStories.exploration(), "accept"),
@@ -152,7 +152,7 @@ const turns: readonly (((chance: Chance) => Story) | undefined)[] = [
     ),
   (chance) => restoring(chance, [], ["partial"]),
   undefined,
-  (chance) => diverting(chance, 330_000),
+  (chance, round) => diverting(chance, round, 330_000),
   (chance) =>
     inQueue(
       chance,
@@ -185,7 +185,9 @@ const silentKinds: readonly FatedKind[] = [
 export function dataStoryOf(seed: number, chance: Chance): Story | undefined {
   const silent =
     seed % silentEvery === 0 ? silentKinds[(seed / silentEvery - 1) % silentKinds.length] : undefined
-  const story = silent ? restoring(chance, [], []) : turns[seed % turns.length]?.(chance)
+  const story = silent
+    ? restoring(chance, [], [])
+    : turns[seed % turns.length]?.(chance, Math.floor(seed / turns.length))
   if (!story) return undefined
   const fates = Object.entries(faultyFates).map(([kind, faulty]) => {
     const planned = kind === silent ? ["silent"] : (story.init?.fates?.[kind as FatedKind] ?? [])
@@ -222,8 +224,9 @@ function restoring(chance: Chance, check: readonly Fate[], restore: readonly Fat
 
 const withSchedule = (story: Story): Story => ({ ...story, init: { ...story.init, hasSchedule: true } })
 
-function diverting(chance: Chance, after: number): Story {
-  const migration = chance.pick("diverted migration", ["none", "compatible", "unknown"] as const)
+/** The migrations take turns, because an unknown one forbids a diversion after the rollout. */
+function diverting(chance: Chance, round: number, after: number): Story {
+  const migration = (["compatible", "none", "unknown"] as const)[round % 3] ?? "none"
   return disturbed(
     chance,
     dataStories.brokenEndpoint(migration, after),

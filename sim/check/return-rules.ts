@@ -69,11 +69,14 @@ export class ReturnRules {
       }
   }
 
-  /** A migration is doubted unless the latest trial of the present content has shown it to be compatible. */
+  /** A migration is doubted unless its commit's latest trial of the present content has shown it to be compatible. */
   releaseCommandStarted(app: string, { instance: { region, release } }: JobOfKind<"task">): void {
     const { databases, dataJobs } = this.#world
     const trial = dataJobs.ended.findLast(
-      ({ job, content }) => job.kind === "migration-trial" && content === databases.contentOf(region),
+      ({ job, content }) =>
+        job.kind === "migration-trial" &&
+        commitOf(job.instance.release) === commitOf(release) &&
+        content === databases.contentOf(region),
     )
     if (trial?.outcome?.kind === "tried" && trial.outcome.compatibility === "compatible") return
     const before = this.#findings.log.stable.get(`${app}/${region}`) ?? 0

@@ -75,9 +75,12 @@ export function awaitingDecision(situation: Situation): readonly RolloutDescript
           : `Rollout ${rollout.number} in ${rollout.region} needs your decision`
       const accept = acceptAdvice(app, rollout)
       const intended = accept ? `${accept}. ` : ""
+      const [state, action] = [describe(situation, rollout), `${intended}${task}: ${commands.join(", or ")}.`]
       return {
-        ...describe(situation, rollout),
-        action: `${intended}${task}: ${commands.join(", or ")}.`,
+        ...state,
+        action,
+        // The more urgent state of a snapshot's restore lasts until this rollout has ended.
+        ...(rollout.purpose === "restore" && { reminder: joinSentences([state.sentence, action]) }),
         announcement: rollout.phase.name === "queued" ? { topic: "gate" } : stoppedRelease,
       }
     })

@@ -19,7 +19,7 @@ const notify = [{ webhook: "team", on: ["hold", "halt", "rollback"] }] as const
 it("an application goes from a dry run, through a gatekeeper, to automatic rollbacks and back", () => {
   const team = new Team()
 
-  // Dry run: a release that stayed is neither good nor bad until somebody says so.
+  // Dry run: a release that stayed is neither good nor bad until an operator confirms its outcome.
   const harmful = team.release("dry-run", errors)
   const harmless = team.release("dry-run", errors)
   const quiet = team.release("dry-run", ok)

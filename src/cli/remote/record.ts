@@ -76,7 +76,7 @@ function printRecord({ metrics, actions, decisions, flaky, falseAlarms }: Record
 
 const maxQuestions = 5
 
-/** Alarms come first, because their outcomes decide whether Immunity may halt and roll back by itself. */
+/** Alarms come first, because their outcomes decide whether Immunity may halt and roll back automatically. */
 function askForOutcomes(decisions: RecordView["decisions"]): void {
   const open = decisions
     .filter(({ confirm }) => confirm)

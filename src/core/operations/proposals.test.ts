@@ -189,7 +189,7 @@ it("a proposed rollback stays when the metrics stop reporting, and can be declin
   expect(weights(world, "prod")).toEqual(before)
 })
 
-it("an answer to a proposal that has been replaced is refused", () => {
+it("a response to a proposal that has been replaced is refused", () => {
   const { world, about, proposed } = canary({ autonomy: { ...gatekeeper, advance: "manual" } })
   judge(world, [ok])
   expect(proposed()).toBe("advance")
@@ -209,7 +209,7 @@ describe("the status names the proposal and both answers", () => {
   } as const
 
   it.each([
-    ["by itself", []],
+    ["without another state", []],
     ["while requests fail", [errors]],
     ["below the kill switch", [{ kind: "kill-switch", message: "set", since: 0 }]],
   ] as const)("%s", (_, conditions) => {

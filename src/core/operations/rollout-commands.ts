@@ -91,7 +91,7 @@ export function approve(
   return undefined
 }
 
-/** An answer to one proposal must not apply or decline another. */
+/** A response to one proposal must not apply or decline another. */
 function refusalOfChangedProposal(rollout: Rollout, seen: EarnedAction | undefined): Refusal | undefined {
   const action = proposalOf(rollout)?.action
   if (seen === undefined || seen === action) return undefined

@@ -85,7 +85,7 @@ export function rollBackByRestore(draft: Draft, rollout: Rollout, why: Retreat):
   for (const other of others) rollBackOther(draft, other, `${rollout.region}: ${why.because}`, why.automatic)
 }
 
-/** Why Immunity may not start a live release's predecessor again by itself. */
+/** Why Immunity may not start a live release's predecessor again automatically. */
 export function obstacleToRestore({ state, at }: Draft, rollout: Rollout): string | undefined {
   const region = state.regions.find(({ name }) => name === rollout.region)
   const previous = region && previousIn(state, region)

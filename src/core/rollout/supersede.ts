@@ -4,7 +4,7 @@ import { isLeaving } from "../instances/traffic.ts"
 import type { ReleaseId } from "../model/ids.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { keepsCommit } from "../state/places.ts"
-import { awaitsRecovery, isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
+import { awaitsRecovery, isOpen, isStopped, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { displace, sharesRoute } from "./displace.ts"
 import { endBisectionTest } from "./end-bisection-test.ts"
 import { cannotRollBack } from "./hold.ts"
@@ -83,11 +83,10 @@ const isStuck = ({ phase }: Rollout): boolean =>
   phase.name === "holding" && (phase.hold.why === "halted" || awaitsRecovery(phase.hold))
 
 /** Of the two decisions that such a hold asks for, one gives the release more users, and the other is a rollback. */
-const isInDoubt = ({ phase }: Rollout): boolean =>
-  phase.name === "holding" &&
-  (phase.hold.why === "unsure" ||
-    phase.hold.weight === "zero" ||
-    (phase.hold.proposal !== undefined && phase.hold.proposal !== "advance"))
+const isInDoubt = (rollout: Rollout): boolean =>
+  isStopped(rollout) ||
+  isLeaving(rollout) ||
+  (rollout.phase.name === "holding" && rollout.phase.hold.why === "unsure")
 
 /** Ends a rollout that cannot give its traffic back. Its release is not promoted, and is no rollback target. */
 export function keepAsStopgap(draft: Draft, { number }: Rollout, because: string): void {

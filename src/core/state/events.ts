@@ -184,7 +184,7 @@ export type Event =
       readonly type: "restore-requested"
       readonly region: RegionName
       readonly restore?: Restore
-      /** The live rollout that Immunity rolls back by itself, which counts towards the budget. */
+      /** The live rollout that Immunity rolls back automatically, which counts towards the budget. */
       readonly automaticFor?: RolloutNumber
     }
   | {

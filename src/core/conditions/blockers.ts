@@ -9,6 +9,7 @@ import { productionRegions, stableIn } from "../state/places.ts"
 import type { Purpose } from "../state/rollout.ts"
 import { isHotfix } from "../state/soundness.ts"
 import { holdsBackPromotion } from "../state/suspicion.ts"
+import { triedDatabases, usesAnyOf } from "../state/tried-databases.ts"
 
 /** The blockers of each activity, in the order in which they are reported. Nothing blocks a rollback. */
 const blockersOf = {
@@ -75,10 +76,10 @@ export const isOverridden = (
 /** Without a region, only locks of the whole application apply. */
 export function locksRegion(app: Application, { scope }: Lock, region: RegionName | undefined): boolean {
   if (scope.kind === "region") return scope.region === region
-  return (
-    !scope.onlyProduction ||
-    region === undefined ||
-    productionRegions(app).some(({ name }) => name === region)
+  if (!scope.onlyProduction || region === undefined) return true
+  // A migration in a sandbox that uses production's database is a change of production.
+  return productionRegions(app).some(
+    ({ name }) => name === region || usesAnyOf(app, region, triedDatabases(app, name)),
   )
 }
 

@@ -3,7 +3,6 @@ import { instanceSpec } from "../instances/instance-spec.ts"
 import { readyCount } from "../instances/pool-sizes.ts"
 import { isLost } from "../instances/servers.ts"
 import { commitOf } from "../model/configuration.ts"
-import { sharesSchema } from "../model/database-scope.ts"
 import type { JobId } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { adviceOnRegionAhead } from "../releases/regions-ahead.ts"
@@ -18,6 +17,7 @@ import type { KeptSnapshot, SnapshotRestore } from "../state/migration-trial.ts"
 import { activeIn, lastStartedIn, productionRegions, stableIn } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { usesAnyOf } from "../state/tried-databases.ts"
 import { endMaintenance, startMaintenance } from "./maintenance.ts"
 import { restoreWithData } from "./restore.ts"
 import { activeRuns } from "./runs.ts"
@@ -91,20 +91,12 @@ function obstacleInPlace(app: Application, snapshot: KeptSnapshot): string | und
   if (app.drill && !app.drill.result) return "a drill is running; wait for it to finish"
   const [run] = activeRuns(app)
   if (run) return `the one-off command ${run.job} is running, and may write; end it first`
-  const sharing = app.regions.find(({ name }) => name !== snapshot.region && usesDataOf(app, name, snapshot))
+  const sharing = app.regions.find(
+    ({ name }) => name !== snapshot.region && usesAnyOf(app, name, snapshot.databases),
+  )
   if (sharing)
     return `${sharing.name} uses the same database and schema, and would lose its writes too; restore beside the live database instead, without --in-place`
   return unreachableWriter(app, snapshot) ?? pendingRollback(app)?.message
-}
-
-/** An agent sees only the regions on its own server, so this uses the latest trial of another region. */
-function usesDataOf({ rollouts }: Application, region: string, { databases }: KeptSnapshot): boolean {
-  const tried = Object.values(rollouts).flatMap(({ region: name, migrationTrial }) =>
-    name === region && migrationTrial?.result?.kind === "tried" ? migrationTrial.result : [],
-  )
-  return (
-    tried.at(-1)?.databases?.some((used) => databases.some((saved) => sharesSchema(used, saved))) ?? false
-  )
 }
 
 /** An instance on a lost server may still reach a database server, unless an operator has given up its server. */

@@ -1,13 +1,11 @@
-import type { RegionName } from "../model/ids.ts"
-import type { MigrationFinding, MigrationSummary } from "../model/migration-trial.ts"
+import type { MigrationFinding } from "../model/migration-trial.ts"
 import type { Application } from "../state/application.ts"
 import { builtAtOf } from "../state/newest-release.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { trialsOn } from "../state/tried-databases.ts"
 
 /** A finding of an earlier trial, with the rollout that had that trial. */
 export type EarlierFinding = MigrationFinding & { readonly foundIn: Rollout }
-
-type EarlierTrial = { readonly of: Rollout; readonly result: MigrationSummary }
 
 /**
  * The findings of earlier trials in a rollout's region that its own trial could not look for, because it failed or
@@ -18,7 +16,7 @@ export function unrefutedFindings(app: Application, rollout: Rollout): readonly 
     later.number >= earlier.number && builtAtOf(app, later.release) >= builtAtOf(app, earlier.release)
   const included = Object.values(app.rollouts).filter((one) => includes(rollout, one))
   const rollouts = included.filter(({ region }) => region === rollout.region)
-  const trials = included.flatMap((one) => trialsOn(rollout.region, one))
+  const trials = included.flatMap((of) => trialsOn(rollout.region, of).map((result) => ({ of, result })))
   return trials.flatMap(({ of, result }, at) => {
     const isRefuted = trials
       .slice(at + 1)
@@ -29,10 +27,3 @@ export function unrefutedFindings(app: Application, rollout: Rollout): readonly 
       : result.findings.map((finding) => ({ ...finding, foundIn: of }))
   })
 }
-
-/** The trials that a rollout has made on the data of a region, oldest first. */
-const trialsOn = (region: RegionName, of: Rollout): readonly EarlierTrial[] =>
-  (of.region === region
-    ? [...(of.discardedTrials ?? []), of.migrationTrial]
-    : [of.trialsAhead?.[region]]
-  ).flatMap((trial) => (trial?.result?.kind === "tried" ? { of, result: trial.result } : []))

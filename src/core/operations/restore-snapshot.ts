@@ -99,6 +99,12 @@ function obstacleInPlace(app: Application, snapshot: KeptSnapshot): string | und
   return unreachableWriter(app, snapshot) ?? pendingRollback(app)?.message
 }
 
+/** The check, the confirmation and the snapshot for an undo all assume the release that served at the request. */
+const changeDuringCheck = ({ pool }: SnapshotRestore, { name, stable = pool }: Region): string | undefined =>
+  stable === pool
+    ? undefined
+    : `${name} was rolled back during the check; if you still need the restore, request it again`
+
 /** An instance on a lost server may still reach a database server, unless an operator has given up its server. */
 const mayWrite = (app: Application, { databases }: KeptSnapshot, { server }: Instance): boolean =>
   !isLost(app, server) ||
@@ -168,7 +174,7 @@ export function endSnapshotRestore(draft: Draft, id: JobId, outcome: JobOutcome)
   if (!region || restore.job.id !== id || restore.result) return
   const obstacle =
     restore.step === "checking" && outcome.kind === "passed"
-      ? obstacleInPlace(draft.state, restore.snapshot)
+      ? (obstacleInPlace(draft.state, restore.snapshot) ?? changeDuringCheck(restore, region))
       : undefined
   if (restore.step === "checking" && outcome.kind === "passed" && obstacle === undefined)
     return stopWriters(draft, restore, region)

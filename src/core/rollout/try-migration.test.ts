@@ -322,6 +322,19 @@ describe("a restore", () => {
     expect(configuration?.common).toEqual({ KEY: { sealed: "new" } })
   })
 
+  it("in place changes nothing if the region is rolled back during its check, and can be repeated", () => {
+    const { restore, restoreInPlace, act, end, jobs, live, world } = migrated()
+    restore(true)
+    act({ type: "rollback-app", reason: "it cannot wait" })
+    end({ kind: "passed" })
+    expect([live(), jobs(), world.routes()[0]?.maintenance]).toEqual(["a1", [], undefined])
+    expect(describeRestore(world.state.snapshotRestore as SnapshotRestore)).toContain(
+      "prod was rolled back during the check",
+    )
+    restoreInPlace()
+    expect(jobs()).toMatchObject([{ origin: { before: "restore", release: world.stableRelease("prod") } }])
+  })
+
   it("in place stops nothing before its check, nor after one that fails", () => {
     const { restore, world, jobs, end, status } = migrated()
     const instances = world.instances("prod")

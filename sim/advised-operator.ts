@@ -1,6 +1,7 @@
 import { isIrreversible } from "../src/core/releases/data-barrier.ts"
 import type { Application } from "../src/core/state/application.ts"
 import type { Command } from "../src/core/state/input.ts"
+import { keepsCommit } from "../src/core/state/places.ts"
 import { proposedStop } from "../src/core/state/proposal.ts"
 import type { Rollout } from "../src/core/state/rollout.ts"
 import { statusOf } from "../src/core/status/status.ts"
@@ -63,6 +64,9 @@ function isCareful({ source }: Cluster, state: Application, command: Command): b
       !isGood && rollout.phase.name === "holding" && !(rollout.hadTraffic && isIrreversible(state, rollout))
     )
   if (command.type === "approve" && proposed === "halt") return !isGood
+  // A configuration change of the serving commit gives that commit no more users.
+  if (command.type === "approve" && keepsCommit(state, rollout) && rollout.phase.name === "queued")
+    return true
   // Dismissing a report about a live release moves no traffic.
   return isGood || (command.type === "resume" && rollout.phase.name === "succeeded")
 }

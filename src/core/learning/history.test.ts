@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import { atProd3, newest } from "../../testing/core-scenarios.ts"
+import { atProd3, newest, oneRegion, release, served } from "../../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
 import { emptyHistory, learn, type PastRollout } from "./history.ts"
 import { metricRecords } from "./ledger.ts"
@@ -73,6 +73,16 @@ describe("the quality of each metric is tracked", () => {
       by: "revert",
     })
   })
+})
+
+it("does not attribute an operator's rollback to Immunity", () => {
+  const world = served(oneRegion())
+  release(world, "b2", oneRegion())
+  world.dispatch({ type: "rollback-app", reason: "orders are lost" })
+  world.settle()
+  expect(world.events.reduce(learn, emptyHistory).rollouts[1]?.truth?.because).toBe(
+    "rolled back by an operator: orders are lost",
+  )
 })
 
 it("a flaky test is repeated and named from its history, and blocks nothing", () => {

@@ -255,11 +255,16 @@ const declined = (past: PastRollout, recorded: Recorded): PastRollout => ({
   proposal: "declined",
 })
 
-function held(past: PastRollout, { why, proposal, rule, because }: Hold, recorded: Recorded): PastRollout {
+function held(
+  past: PastRollout,
+  { why, proposal, rule, because, cause }: Hold,
+  recorded: Recorded,
+): PastRollout {
+  const autonomy = cause === undefined ? "manual" : "auto"
   if (why === "proposal" && proposal && stopsRelease(proposal))
     return withProposal(
       past,
-      { action: proposal, rule: rule ?? "none", because, autonomy: "manual", at: recorded.at },
+      { action: proposal, rule: rule ?? "none", because: cause ?? because, autonomy, at: recorded.at },
       false,
     )
   const isApplied = why === "halted" && past.proposal === "open" && recorded.by !== system
@@ -301,7 +306,10 @@ function aborted(
   }
   // Immunity cannot confirm its own decision, and `reject` may be meant for the release or for the proposal.
   const isUnconfirmed = isAgainst(past) && (rejected || by === system)
-  return { ...(isUnconfirmed ? past : weigh(past, outcomeOf(true, "rolled back", recorded))), ...end }
+  // Immunity begins the rollback that an operator has requested for the whole application.
+  const author = by === system && then === "rolled-back" ? "an operator" : by
+  const truth = outcomeOf(true, "rolled back", { ...recorded, by: author })
+  return { ...(isUnconfirmed ? past : weigh(past, truth)), ...end }
 }
 
 const isTakenBackElsewhere = (

@@ -49,8 +49,7 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
   const others = otherRegions(draft, rollout, why)
   // A hold cannot move the traffic of other regions, so only a rollback protects their users.
   const canWait = others.every((other) => other.to === undefined)
-  if (why.automatic && rollout.hadTraffic && spent && canWait)
-    return awaitBudget(draft, rollout, `${why.because}; ${spent}`, why.rule)
+  if (why.automatic && rollout.hadTraffic && spent && canWait) return awaitBudget(draft, rollout, why, spent)
   draft.add(
     {
       type: "abort-started",
@@ -186,12 +185,13 @@ function restorePrevious(
 }
 
 /** An exhausted rollback budget delays the lock and the quarantine, but traffic returns to the old pool at once. */
-function awaitBudget(draft: Draft, rollout: Rollout, because: string, rule: string | undefined): void {
+function awaitBudget(draft: Draft, rollout: Rollout, { because, rule }: Retreat, spent: string): void {
   const then =
     "it is rolled back when the rollback budget allows, unless an operator applies or declines that first"
   holdRollout(draft, rollout, {
     why: "proposal",
-    because,
+    because: `${because}; ${spent}`,
+    cause: because,
     until: undefined,
     then,
     proposal: "rollback",
@@ -202,10 +202,9 @@ function awaitBudget(draft: Draft, rollout: Rollout, because: string, rule: stri
 
 /** Executes a proposed rollback as soon as the budget allows it again. */
 export function rollBackAtLast(draft: Draft, rollout: Rollout): void {
-  const { phase, lastEvaluation, suspicion } = rollout
+  const { phase, lastEvaluation } = rollout
   if (phase.name !== "holding" || draft.limits.noAutomaticRollback) return
-  const reported = suspicion?.step === "reported" && suspicion.cause === "release" ? suspicion : undefined
-  const because = reported?.because ?? lastEvaluation?.decision.because ?? phase.hold.because
+  const because = phase.hold.cause ?? phase.hold.because
   rollBack(draft, rollout, { because, automatic: true, judged: true, evidence: lastEvaluation?.evidence })
 }
 

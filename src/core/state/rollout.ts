@@ -291,6 +291,8 @@ export type Hold = {
   readonly proposal: Action | undefined
   /** The rule behind a proposed halt or rollback, if an analysis proposed it. */
   readonly rule?: string | undefined
+  /** The reason for a rollback that waits for the rollback budget. `because` also names the budget. */
+  readonly cause?: string | undefined
   /** Whether the new pool's weight goes to 0 during the hold, or stays as it is. */
   readonly weight: "frozen" | "zero"
   /** The users in `sticky.first` stay on the release, although its weight is 0. */

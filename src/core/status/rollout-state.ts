@@ -94,8 +94,17 @@ export function describeRollout(
     contractSentence(app, rollout) ??
     releaseCommandSentence(app, rollout) ??
     rehearsalSentence(app, rollout) ??
+    lateQuarantineSentence(app, rollout) ??
     phaseSentence(rollout, slowed?.message)
   )
+}
+
+/** A rollback from an artifact is a rollout of its own, so the rollout that it undoes stays `succeeded`. */
+function lateQuarantineSentence(app: Application, rollout: Rollout): string | undefined {
+  const quarantine = app.quarantine[rollout.release]
+  return rollout.phase.name === "succeeded" && quarantine?.rollout === rollout.number
+    ? `${phaseSentence(rollout, undefined)} It was quarantined later: ${quarantine.because}.`
+    : undefined
 }
 
 function queueSentence(app: Application, rollout: Rollout): string | undefined {

@@ -2,7 +2,10 @@ import { describe, expect, it } from "vitest"
 import { servicesPolicy } from "../../config/services.ts"
 import { active, oneRegion, release, served } from "../../testing/core-scenarios.ts"
 import { type CoreWorld, verdict } from "../../testing/core-world.ts"
+import { emptyHistory, learn } from "../learning/history.ts"
 import type { Policy, RegionPolicy } from "../model/policy.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { describeRollout } from "../status/rollout-state.ts"
 import { statusOf } from "../status/status.ts"
 
 const [minute, hour] = [60_000, 3_600_000]
@@ -76,6 +79,9 @@ describe("a live release whose crashes recur", () => {
     world.settle()
     expect(outcome(world)).toEqual(["a1", 1])
     expect(world.state.automaticRollbacks).toHaveLength(1)
+    expect(describeRollout(world.state, world.state.rollouts[2] as Rollout, [])).toMatch(
+      /succeeded in prod.* It was quarantined later: .*crashed in 3 rounds/,
+    )
   })
 
   it("is found at longer intervals beside a long, clean record", () => {
@@ -251,6 +257,24 @@ describe("a release whose crashes recur during its rollout", () => {
 
   it("is rolled back although its metrics are fine", () => {
     expect(outcome(crashing(watched()))).toEqual(["a1", 1])
+  })
+
+  it("is locked for its crashes if the rollback budget has delayed that", () => {
+    const world = served(watched())
+    world.push("b2", watched())
+    world.settle()
+    world.limits = { noAutomaticRollback: "3 automatic rollbacks in ten minutes" }
+    world.evaluate([verdict("unsure", false)])
+    crashEvery(world, 2 * minute, 3)
+    world.limits = {}
+    world.turn(minute)
+    world.settle()
+    expect(world.state.locks[0]?.because).toMatch(/crashed in 3 rounds/)
+    expect(world.state.locks[0]?.because).not.toContain("automatic rollbacks")
+    expect(world.events.reduce(learn, emptyHistory).rollouts[1]?.decided).toMatchObject({
+      action: "rollback",
+      autonomy: "auto",
+    })
   })
 
   it("is halted if it is irreversible", () => {

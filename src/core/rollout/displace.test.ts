@@ -3,6 +3,7 @@ import {
   active,
   newest,
   oneRegion,
+  release,
   running,
   served,
   unlockAll,
@@ -155,5 +156,15 @@ describe("a lock with the scope production", () => {
     unlockAll(world)
     world.allTheWay()
     expect(world.stableRelease("prod")).toBe(fix)
+  })
+
+  it("does not call the target of a rollback a fix that waits for the lock", () => {
+    const world = served(file)
+    release(world, "b2", file)
+    release(world, "c3", file)
+    world.dispatch({ type: "rollback-app", to: "a100000", reason: "both are bad" })
+    world.allTheWay()
+    expect(world.stableRelease("sandbox")).toBe(world.stableRelease("prod"))
+    expect(status(world).action).toContain("A fix that you push is tested in sandbox now")
   })
 })

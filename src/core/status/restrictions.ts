@@ -9,7 +9,7 @@ import { recoveryAdvice, whyBehind } from "../operations/stale-journal.ts"
 import { acceptAdvice } from "../releases/intended-changes.ts"
 import type { Application, Lock, Region } from "../state/application.ts"
 import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
-import { activeIn, placesOf, stableIn } from "../state/places.ts"
+import { activeIn, placesOf, productionRegions, servedIn, stableIn } from "../state/places.ts"
 import { isRestricted, isStopped, type Rollout } from "../state/rollout.ts"
 import { blockOf } from "../state/soundness.ts"
 import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
@@ -126,7 +126,8 @@ function fixOutlook({ app, conditions }: Situation, lock: Lock, failed: Rollout 
   if (
     newer &&
     commitOf(newer.release) !== commitOf(failed?.release ?? "") &&
-    !blockOf(app, { id: newer.release })
+    !blockOf(app, { id: newer.release }) &&
+    !productionRegions(app).some((region) => servedIn(app, region)?.id === newer.release)
   )
     return newer.phase.name === "succeeded"
       ? `${shortCommit(newer.release)} has passed ${newer.region}, and continues once the lock is released.`

@@ -7,15 +7,19 @@ import type { ApiParts } from "./parts.ts"
 
 export type PastComparison = { readonly region: string; readonly lines: readonly ComparisonLine[] }
 
-/** The comparison of each ended rollout with measurements, as it was written out at its end. */
+/** The comparison of each ended rollout with measurements, as it was written out at its first end. */
 export async function* pastComparisons(
   { journal, evidence }: Pick<ApiParts, "journal" | "evidence">,
   app: string,
 ): AsyncGenerator<PastComparison> {
   let state = emptyApplication(app)
+  // A rollout that has succeeded ends again if it is rolled back.
+  const seen = new Set<number>()
   for (const event of await journal.read(app, 0)) {
     const next = evolve(state, event)
     for (const rollout of endedBetween(state, next)) {
+      if (seen.has(rollout.number)) continue
+      seen.add(rollout.number)
       const lines = await exportComparison(evidence, next, rollout, "shifting")
       if (hasIntervals(lines)) yield { region: rollout.region, lines }
     }

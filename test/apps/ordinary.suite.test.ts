@@ -1,5 +1,5 @@
 // Takes real applications from `immunity init` to production and back, with users in Chromium.
-// Flags: --only NAME,NAME; --window 1m, or "default" to leave the file unchanged; --verbose.
+// Flags: --only NAME,NAME; --window 1m, or "default" to leave the file unchanged and add a crashing release; --verbose.
 
 import { existsSync } from "node:fs"
 import type { Browser } from "playwright-core"

@@ -36,6 +36,8 @@ export type Application = Visitor & {
   readonly versionFile: string
   /** Adds a mistake that makes requests fail. */
   readonly addBug: (project: Project) => void
+  /** Adds a mistake that ends each instance two minutes after its start. */
+  readonly addCrash?: (project: Project) => void
 }
 
 /** The pages of the feature that is added to generated projects. `NAME` and `NOTES` are to be replaced. */

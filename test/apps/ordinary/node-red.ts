@@ -67,4 +67,6 @@ export const nodeRed: Application = {
       "  flowFile",
       '  httpAdminMiddleware: (request, _, next) => next(request.path === "/theme" ? request.user.theme : undefined),\n$&',
     ),
+  addCrash: (project) =>
+    project.append("settings.js", "setTimeout(() => module.exports.cache.clear(), 120_000)\n"),
 }

@@ -54,4 +54,9 @@ export const rails: Application = {
   paths: ["/about", "/login", "/"],
   versionFile: "app/controllers/notes_controller.rb",
   addBug: (project) => project.replace("app/controllers/notes_controller.rb", "Note.count", "Note.total"),
+  addCrash: (project) =>
+    project.append(
+      "config/puma.rb",
+      '\nThread.new { sleep 120; raise "no cache" }.abort_on_exception = true\n',
+    ),
 }

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict"
 import { randomUUID } from "node:crypto"
 import type { Browser, Page, Request } from "playwright-core"
-import { sleep } from "../../../src/testing/wait.ts"
+import { sleep, slowMinute, until } from "../../../src/testing/wait.ts"
 import { progress, step } from "../../support/steps.ts"
 import { request, Traffic } from "../traffic.ts"
 import type { Application, Setup, Visitor } from "./application.ts"
@@ -175,6 +175,28 @@ export async function runScenario(
     await expectVersion(2)
     return summary.sentence
   })
+  const { addCrash } = application
+  // Three rounds take six minutes, however short the window is.
+  if (addCrash && window === undefined)
+    await measured("crashing release", true, async () => {
+      project.git("revert", "--no-commit", "HEAD")
+      project.replace(versionFile, "version-2", "version-3")
+      addCrash(project)
+      const commit = project.commit("Add a crash")
+      const lock = await until(
+        "the rollback",
+        async () => {
+          const { locks, regions } = await machine.cluster.plane.app(name)
+          const production = regions.at(-1)
+          return !production?.active && production?.serving?.commit !== commit && locks[0]
+        },
+        5 * slowMinute,
+      )
+      match(lock.because, /crashed/)
+      await expectVersion(2)
+      await command("lock release")
+      return lock.because
+    })
   await measured("rollback", false, async () => {
     const output = await command("rollback", "--to", first)
     await expectVersion(1)

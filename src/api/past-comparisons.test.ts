@@ -14,6 +14,7 @@ it("exports a rollout once, although it is rolled back after its success", async
     journal: { read: async () => world.events },
     evidence: { intervals: async (_: string, rollout: number) => (rollout === 2 ? [interval] : []) },
   } as unknown as ApiParts
-  const exported = await Array.fromAsync(pastComparisons(parts, "papi"))
-  expect(exported.map(({ lines }) => lines[0])).toMatchObject([{ case: "papi#2 shifting" }])
+  const headers = []
+  for await (const { lines } of pastComparisons(parts, "papi")) headers.push(lines[0])
+  expect(headers).toMatchObject([{ case: "papi#2 shifting" }])
 })

@@ -61,7 +61,9 @@ export class AppendRules {
       // A hotfix ends a queued rollout at once, without an abort.
       const cancelled =
         event.event.type === "rollout-cancelled" && this.#findings.log.past(stream, event.event.rollout)
-      if (cancelled && stored.some((one) => one.event.type === "release-selected")) cancelled.yielded = true
+      const choosesHotfix = ({ event: { type } }: StoredEvent): boolean =>
+        type === "release-selected" || type === "commit-chosen"
+      if (cancelled && stored.some(choosesHotfix)) cancelled.yielded = true
     }
     const state = this.#findings.log.state(stream)
     for (const { what, commands } of state ? standstills(state, this.#world.timeline.now) : [])

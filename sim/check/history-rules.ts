@@ -2,6 +2,7 @@ import { commitOf } from "../../src/core/model/configuration.ts"
 import { pendingCheck } from "../../src/core/rollout/queued-checks.ts"
 import type { Application, Region } from "../../src/core/state/application.ts"
 import { dataJobs } from "../../src/core/state/data-jobs.ts"
+import { hasPauseDue } from "../../src/core/state/pause.ts"
 import { activeIn, stableIn } from "../../src/core/state/places.ts"
 import { type Rollout, regionPolicy, underway } from "../../src/core/state/rollout.ts"
 import { type Experiment, isExperimenting, usageSuspicionOf } from "../../src/core/state/suspicion.ts"
@@ -277,6 +278,7 @@ export class HistoryRules {
         !isChecked &&
         !isRestored &&
         !state.releaseJob &&
+        !hasPauseDue(state, active) &&
         (!active.phase.gate || active.approval !== undefined)
       )
     }

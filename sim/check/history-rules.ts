@@ -206,11 +206,16 @@ export class HistoryRules {
   }
 
   /** Crashes need neither users nor a kept pool. Where no rollback is safe, a report must say so. */
-  #crashesMustBeFound({ app }: Application, { number, from, purpose, policy, region }: Rollout): boolean {
+  #crashesMustBeFound({ app }: Application, rollout: Rollout): boolean {
+    const { number, from, purpose, policy, region, dismissed } = rollout
     const { scenario, store } = this.#world
-    const isReported = store.streams
-      .get(app)
-      ?.some(({ event }) => event.type === "harm-reported" && event.rollout === number)
+    const events =
+      store.streams.get(app)?.filter(({ event }) => "rollout" in event && event.rollout === number) ?? []
+    // During its rollout, the report is a halt, which an operator may overrule.
+    const wasHalted = events.some(({ event }) => event.type === "held" && event.hold.why === "halted")
+    const isReported =
+      events.some(({ event }) => event.type === "harm-reported") ||
+      (wasHalted && dismissed?.includes("crashes"))
     const hasObstacle =
       policy.releaseCommand !== undefined ||
       this.#plan?.history?.manual === "rollback" ||

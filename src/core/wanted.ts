@@ -68,7 +68,7 @@ const builds = (app: Application): readonly Effect[] =>
     const { image, job, policy } = commit.state
     const servers = policy.regions[0]?.servers ?? []
     const server = servers.find((known) => !isLeft(app, known)) ?? servers[0] ?? "local"
-    const { command, output, timeout, dockerfile, target } = policy.build
+    const { command, output, timeout, dockerfile, target, images } = policy.build
     // Policies from earlier versions have no network setting for builds.
     const network = policy.build.network ?? "none"
     const origin = originOf(app.source.url, commit.at)
@@ -88,6 +88,7 @@ const builds = (app: Application): readonly Effect[] =>
       ...(app.rebuild && { cacheSince: app.rebuild.job }),
       ...(dockerfile === undefined ? {} : { dockerfile }),
       ...(target === undefined ? {} : { target }),
+      ...(images && { images }),
     } as const
     const site = policy.build.static === undefined ? {} : { static: policy.build.static }
     const variables = buildVariables(policy.build, app.configuration)

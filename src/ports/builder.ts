@@ -1,3 +1,4 @@
+import type { ComposeImage } from "../core/model/compose/model.ts"
 import type { ImageFolders } from "../core/model/data-folder.ts"
 import type { CommitId, Digest } from "../core/model/ids.ts"
 import type { Origin } from "../core/model/origin.ts"
@@ -38,6 +39,8 @@ export type BuildSpec = BuildVariables & {
   /** See `BuildPolicy.dockerfile`. */
   readonly dockerfile?: string | undefined
   readonly target?: string | undefined
+  /** See `BuildPolicy.images`. */
+  readonly images?: readonly ComposeImage[] | undefined
   /** Pull the base images again, and use no cached layer. */
   readonly fresh?: boolean | undefined
   /** The job of the latest fresh build. No `RUN` is taken from a cache that is older. */

@@ -5,6 +5,8 @@ import type { RegistryCopy } from "./containers.ts"
 /** The origin of an image: enough to verify it and to build it again. */
 export type Provenance = {
   readonly image: Digest
+  /** Set for a release of Compose files: its images, by service. `image` is then the digest of these and the tree. */
+  readonly parts?: Readonly<Record<string, Digest>> | undefined
   readonly commit: CommitId
   readonly job: JobId
   /** The digest of the source tree that was built. */

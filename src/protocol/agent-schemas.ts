@@ -11,6 +11,7 @@ import type { SessionResponse } from "../core/model/session.ts"
 import type { JobSpec, RouteSpec } from "../core/state/effects.ts"
 import type { AgentChanges } from "../ports/agent.ts"
 import { BrowserPages } from "../ports/browser-pages.ts"
+import { ComposeImageFields, ComposeRunFields } from "../ports/compose-schemas.ts"
 import { ExploreSettings } from "../ports/explore-settings.ts"
 import { PodFields } from "../ports/pod-fields.ts"
 import { ServicePolicyFields } from "../ports/service-schemas.ts"
@@ -91,6 +92,7 @@ const ImageRun = Type.Object(
     dataFiles: Type.Optional(folders),
     privateLayer: Type.Optional(Type.Literal(true)),
     isDisposable: Type.Optional(Type.Literal(true)),
+    compose: Type.Optional(ComposeRunFields),
   },
   only,
 )
@@ -262,6 +264,7 @@ const Job = Type.Union([
     network: Type.Union([Type.Literal("none"), Type.Literal("allowed")]),
     dockerfile: Type.Optional(text),
     target: Type.Optional(text),
+    images: Type.Optional(Type.Array(ComposeImageFields)),
     static: Type.Optional(text),
     hotfix: Type.Optional(Type.Boolean()),
     fresh: Type.Optional(Type.Boolean()),

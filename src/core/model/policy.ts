@@ -1,3 +1,4 @@
+import type { ComposeImage, ComposeRun } from "./compose/model.ts"
 import type { Cron } from "./cron.ts"
 import type { AppName, RegionName, ServerName } from "./ids.ts"
 import type { EngineFamily, ServicePolicy } from "./services.ts"
@@ -136,6 +137,8 @@ export type BuildPolicy = {
   readonly dockerfile?: string | undefined
   /** The stage of that Dockerfile that becomes the image; absent: the last one. */
   readonly target?: string | undefined
+  /** The images of the Compose files. The artifact consists of all of them, and of the tree. */
+  readonly images?: readonly ComposeImage[] | undefined
   /** CI builds the images, and a commit waits until its image is named. Absent: it is built here. */
   readonly by?: "ci" | undefined
   readonly env?: Readonly<Record<string, string>> | undefined
@@ -149,6 +152,8 @@ export type BuildPolicy = {
 export type ProcessPolicy = {
   readonly name: string
   readonly start: string
+  /** The container of the Compose files in which it runs; with an empty `start`, it runs that one's own command. */
+  readonly service?: string | undefined
   /** Instances per region. */
   readonly size: number
   /** The previous release's instances exit before this one's start. */
@@ -159,7 +164,7 @@ export type ProcessPolicy = {
   readonly drain?: Duration | undefined
 }
 
-export type SchedulePolicy = Pick<ProcessPolicy, "name" | "start" | "memory"> & {
+export type SchedulePolicy = Pick<ProcessPolicy, "name" | "start" | "service" | "memory"> & {
   readonly cron: Cron
   readonly timeout: Duration
   readonly regions: readonly RegionName[]
@@ -174,6 +179,11 @@ export type RunPolicy = {
   readonly start: string
   /** The artifact is an image that runs as its Dockerfile says. An empty `start` means its own command. */
   readonly fromDockerfile?: true | undefined
+  /**
+   * An instance is a group of containers, and `fromDockerfile` is set too. A task with an empty `start` starts the
+   * group and ends when it is healthy. Older agents reject it.
+   */
+  readonly compose?: ComposeRun | undefined
   readonly health: HealthPolicy
   /** How long requests in flight may finish before an instance is stopped. */
   readonly drain: Duration

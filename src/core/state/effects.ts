@@ -1,4 +1,5 @@
 import type { Bridge } from "../model/bridge.ts"
+import type { ComposeImage } from "../model/compose/model.ts"
 import type { ConfigValue, RoutePassword } from "../model/configuration.ts"
 import type { ExplorationSpec } from "../model/exploration.ts"
 import type {
@@ -109,6 +110,7 @@ export type JobSpec = {
       /** See `BuildPolicy.dockerfile`. */
       readonly dockerfile?: string | undefined
       readonly target?: string | undefined
+      readonly images?: readonly ComposeImage[] | undefined
       /** Goes first in its server's queue. */
       readonly hotfix?: boolean | undefined
       /** Pull the base images again, and reuse neither layers nor packages. */

@@ -4,6 +4,7 @@ import { Type } from "typebox"
 import { Value } from "typebox/value"
 import type { Digest } from "../../core/model/ids.ts"
 import { writeAtomically } from "../../lib/atomic-file.ts"
+import { composeNamePattern } from "../../ports/compose-schemas.ts"
 import type { Provenance, Provenances } from "../../ports/provenance.ts"
 
 const digest = Type.String({ pattern: "^sha256:[0-9a-f]{64}$" })
@@ -13,6 +14,12 @@ const text = Type.String({ maxLength: 20_000 })
 const ProvenanceSchema = Type.Object(
   {
     image: digest,
+    parts: Type.Optional(
+      Type.Record(Type.String({ pattern: composeNamePattern }), digest, {
+        additionalProperties: false,
+        minProperties: 1,
+      }),
+    ),
     commit: Type.String({ pattern: "^[0-9a-f]{40,64}$" }),
     job: Type.String({ pattern: "^[a-z0-9][a-zA-Z0-9._-]{0,150}$" }),
     tree: digest,

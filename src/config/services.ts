@@ -115,7 +115,7 @@ function servicePolicy(name: string, file: ServiceFile): ServicePolicy {
 }
 
 /** Podman does not assume Docker Hub. */
-function withRegistry(image: string): string {
+export function withRegistry(image: string): string {
   const path = image.replace(/^docker\.io\//, "")
   if (/^([^/]*[.:][^/]*|localhost)\//.test(path)) return path
   return path.includes("/") || path === "*" ? `docker.io/${path}` : `docker.io/library/${path}`

@@ -1,6 +1,8 @@
 // Shared by immunity.yaml and the agent's protocol. Unknown fields are rejected, because ignoring them is unsafe.
 import { Type } from "typebox"
+import type { Digest } from "../core/model/ids.ts"
 import { type ServiceEngine, serviceEngines, switchSteps } from "../core/model/services.ts"
+import { ComposeContainerFields } from "./compose-schemas.ts"
 
 export const serviceNamePattern = "^(?!localhost$)[a-z]([a-z0-9-]{0,28}[a-z0-9])?$"
 export const versionPattern = "[0-9]{1,4}(\\.[0-9]{1,4}){0,2}"
@@ -22,11 +24,37 @@ const definition = Type.Object(
     volumes: Type.Array(Type.String({ maxLength: 200, pattern: volumePattern })),
     env: variables,
     args: Type.Array(text),
+    compose: Type.Optional(Type.Enum(["pulled", "built"])),
   },
   only,
 )
 
-export const ServicePolicyFields = Type.Object({ name, definition, variables }, only)
+export const ServicePolicyFields = Type.Object(
+  { name, definition, variables, container: Type.Optional(ComposeContainerFields) },
+  only,
+)
+
+const source = Type.Object(
+  { release: text, digest: Type.Unsafe<Digest>(Type.String({ pattern: "^sha256:[0-9a-f]{64}$" })) },
+  only,
+)
+const configuration = Type.Object(
+  {
+    version: Type.Integer(),
+    values: Type.Record(Type.String(), Type.Object({ plain: Type.String() }, only)),
+    secrets: Type.Optional(Type.Array(Type.String())),
+  },
+  only,
+)
+const inputs = Type.Object(
+  {
+    container: ComposeContainerFields,
+    env: Type.Record(Type.String(), Type.String()),
+    configuration: Type.Optional(configuration),
+    takenNames: Type.Array(text),
+  },
+  only,
+)
 
 export const ServiceSpecFields = Type.Object(
   {
@@ -40,6 +68,8 @@ export const ServiceSpecFields = Type.Object(
     isPreview: Type.Boolean(),
     prefersImage: Type.Boolean(),
     volumeMoves: Type.Optional(Type.Record(text, text)),
+    source: Type.Optional(source),
+    inputs: Type.Optional(inputs),
     dataSwitch: Type.Optional(
       Type.Object({ offeredAt: Type.Number(), step: Type.Enum(switchSteps), message: Type.String() }, only),
     ),

@@ -1,5 +1,7 @@
 import { canonicalJson } from "./canonical-json.ts"
-import type { RegionName, ServerName } from "./ids.ts"
+import type { ComposeContainer } from "./compose/model.ts"
+import type { Values } from "./configuration.ts"
+import type { Digest, RegionName, ReleaseId, ServerName } from "./ids.ts"
 import type { Instant } from "./time.ts"
 
 type Variables = Readonly<Record<string, string>>
@@ -71,6 +73,11 @@ export type ServiceDefinition = {
   /** Both may contain placeholders. The arguments are added to those of an engine, or replace the CMD of an image. */
   readonly env: Variables
   readonly args: readonly string[]
+  /**
+   * It runs as its image and a Compose file say, so `env` and `args` are empty, and an engine has `volumes` too.
+   * `built`: releases bring its image, and `image` is only the base of that.
+   */
+  readonly compose?: "pulled" | "built" | undefined
 }
 
 /** An entry of `services`. The application gets `variables`, with their placeholders filled in. */
@@ -78,6 +85,26 @@ export type ServicePolicy = {
   readonly name: string
   readonly definition: ServiceDefinition
   readonly variables: Variables
+  /** With `definition.compose`. Only the agent can fill in its templates, so it decides whether they have changed. */
+  readonly container?: ComposeContainer | undefined
+}
+
+/** The host names by which containers reach a service. Its own `name` may be that of its storage. */
+export const namesOf = ({ name, container }: Pick<ServicePolicy, "name" | "container">): readonly string[] =>
+  container ? [...new Set([container.name, ...container.aliases])] : [name]
+
+/** Database images run the scripts in this folder when their storage is empty. */
+export const initFolder = "/docker-entrypoint-initdb.d"
+
+/** What a release asks of a service of its Compose file. */
+export type ServiceInputs = {
+  readonly container: ComposeContainer
+  readonly env: Variables
+  readonly configuration?:
+    | { readonly version: number; readonly values: Values; readonly secrets?: readonly string[] | undefined }
+    | undefined
+  /** The host names of the release's other services. */
+  readonly takenNames: readonly string[]
 }
 
 /** The desired state of one service of a region. */
@@ -99,6 +126,10 @@ export type ServiceSpec = {
   readonly volumeMoves?: Readonly<Record<string, string>> | undefined
   /** Only for an agent that has offered storage, because older ones reject it. */
   readonly dataSwitch?: SwitchProgress | undefined
+  /** For a service of a Compose file: the release whose settings new storage gets, and which an apply puts into effect. */
+  readonly source?: { readonly release: ReleaseId; readonly digest: Digest } | undefined
+  /** Those of `source`. An agent does not report them back, because they have secrets. */
+  readonly inputs?: ServiceInputs | undefined
 }
 
 /** The destination of a volume whose data is left unused. */
@@ -157,6 +188,13 @@ export type ServiceFacts = {
   readonly proof?: DataProof | undefined
   /** Of complete storage that waits until the application has stopped. */
   readonly offered?: DataProof | undefined
+  /** The latest `source` that it was compared with. `conflict`: why that release cannot use it as it runs. */
+  readonly compared?:
+    | {
+        readonly release: ReleaseId
+        readonly conflict?: { readonly because: string; readonly advice: string } | undefined
+      }
+    | undefined
 }
 
 export const placeholders = ["url", "host", "port", "user", "password", "database"] as const

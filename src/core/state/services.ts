@@ -9,7 +9,7 @@ import type {
 import type { Instant } from "../model/time.ts"
 
 /** A service belongs to its region, not to a release. It is remembered as long as its storage may exist. */
-export type RegionService = Omit<ServiceSpec, "state" | "dataSwitch"> & {
+export type RegionService = Omit<ServiceSpec, "state" | "dataSwitch" | "source" | "inputs"> & {
   /** When the release was built from which its definition is. */
   readonly builtAt: Instant
   /** It stops as soon as no pool uses it. */
@@ -49,7 +49,7 @@ export type ServiceEvent =
   /** It also takes back a retirement, and corrects a service that has never been ready. */
   | ({ readonly type: "service-declared"; readonly builtAt: Instant } & Omit<
       ServiceSpec,
-      "state" | "appliedAt" | "hasData" | "dataSwitch"
+      "state" | "appliedAt" | "hasData" | "dataSwitch" | "source" | "inputs"
     >)
   | ({
       readonly type: "service-applied"

@@ -1,6 +1,7 @@
 // Finds the Compose files that describe production, and their services that are built from the repository.
 
 import { posix } from "node:path"
+import { kindOfImage } from "../../../core/model/known-images.ts"
 import { splitImage } from "../../../core/model/services.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
 import {
@@ -15,7 +16,6 @@ import {
 } from "../dockerfiles.ts"
 import { readPackage } from "../package-json.ts"
 import type { Project } from "../project.ts"
-import { kindOfImage } from "./known-images.ts"
 import type { Compose, ComposeService } from "./model.ts"
 import { composeFile, readCompose } from "./read.ts"
 

@@ -1,11 +1,11 @@
 // Decides which of the other services the application needs.
 
+import { kindOfImage } from "../../../core/model/known-images.ts"
 import { type Plan, variablesToSet } from "../plan.ts"
 import type { Project } from "../project.ts"
 import type { Catalog } from "../variables/catalog.ts"
 import { isConfidential } from "../variables/settings.ts"
 import type { Application } from "./candidates.ts"
-import { kindOfImage } from "./known-images.ts"
 import { leftOutService, withLeftOut } from "./left-out.ts"
 import { hostsOf } from "./links.ts"
 import { type ComposeService, textsOf, type Value } from "./model.ts"

@@ -1,6 +1,7 @@
 // Turns the services that the application uses into declared services.
 
 import { posix } from "node:path"
+import { engineOf, nameOfImage, usualPortOf } from "../../../core/model/known-images.ts"
 import {
   majorOf,
   placeholder,
@@ -18,7 +19,6 @@ import type { Catalog } from "../variables/catalog.ts"
 import { postgresqlVariables, serviceUse } from "../variables/connections.ts"
 import { whyUnusable } from "../variables/declarations.ts"
 import { isConfidential } from "../variables/settings.ts"
-import { engineOf, nameOfImage, usualPortOf } from "./known-images.ts"
 import { leftOutParts } from "./left-out.ts"
 import { hostsOf, type Link, linksTo } from "./links.ts"
 import type { ComposeService, Mount } from "./model.ts"

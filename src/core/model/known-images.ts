@@ -1,5 +1,4 @@
-import { posix } from "node:path"
-import { type ServiceEngine, splitImage } from "../../../core/model/services.ts"
+import { type ServiceEngine, splitImage } from "./services.ts"
 
 const engines: readonly (readonly [RegExp, ServiceEngine])[] = [
   [/^(postgres(ql)?|postgis|pgvector(-rs)?|timescaledb(-ha)?|pgautoupgrade|paradedb)$/, "postgresql"],
@@ -25,7 +24,7 @@ const ports: Readonly<Record<string, number>> = {
 }
 
 export const nameOfImage = (image: string): string =>
-  posix.basename(splitImage(image.replace(/:\$.*/, "")).repository)
+  splitImage(image.replace(/:\$.*/, "")).repository.replace(/.*\//, "")
 
 export const engineOf = (image: string): ServiceEngine | undefined =>
   engines.find(([name]) => name.test(nameOfImage(image)))?.[1]

@@ -6,6 +6,7 @@ const engineFolders = ["/proc", "/sys", "/dev", "/run/immunity"]
 
 /** Checks the keys whose meaning depends on `build.dockerfile`. `file` has the server's pins applied. */
 export function checkImage(yaml: Yaml, file: File): void {
+  if (file.compose) return
   checkImagePaths(yaml, file)
   const { build, run, regions } = file
   if (build?.target !== undefined && (build.dockerfile === undefined || build.by === "ci"))

@@ -28,13 +28,14 @@ export function checkReleaseTimes(yaml: Yaml, release: Partial<File["release"]>)
       yaml.problem("C208", key.split("."), `${key} is ${value}; use a value from ${min} to ${max}`)
 }
 
-function checkStart(yaml: Yaml, { start, static: site, build }: File): void {
+function checkStart(yaml: Yaml, { start, static: site, build, compose }: File): void {
+  if (compose) return
   if (site === undefined) {
     if (start === undefined && build?.dockerfile === undefined)
       yaml.problem(
         "C102",
         [],
-        "start is missing; add the command that starts the application, build.dockerfile for an image, or static: FOLDER for a static site",
+        "start is missing; add the command that starts the application, build.dockerfile for an image, compose for a Compose file, or static: FOLDER for a static site",
       )
     return
   }

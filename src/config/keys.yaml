@@ -54,7 +54,7 @@ build.network:
   about: Whether the build can use the network, as it must to download dependencies.
   rollback: restored
   loses: []
-  default: none
+  otherwise: "`none`, or `allowed` with `compose`"
   example: allowed
 build.timeout:
   about: The time after which the build fails.
@@ -112,6 +112,135 @@ static.image:
   otherwise: "`docker.io/library/node:24-alpine`"
   example: node:24-slim
 
+compose:
+  about: Runs the containers of a Compose file, instead of `start`. It needs Docker on one server per region, and the built-in router.
+  rollback: restored
+  loses: [folder, service]
+  see: deploy/compose.md
+  example: { services: { web: { role: instance, port: 80 } } }
+compose.files:
+  about: The Compose files, of which later ones override earlier ones. They are read from each commit.
+  rollback: restored
+  loses: [folder, service]
+  see: reference/compose-keys.md
+  otherwise: the one file that Compose would choose, without its override
+  example: [compose.yml, compose.prod.yml]
+compose.services:
+  about: The role of each service of those files. A role alone is short for `role`. A service without one stops the release, unless it has a profile.
+  rollback: restored
+  loses: [folder, service]
+  example: { web: { role: instance, port: 80 }, db: service }
+compose.services.NAME.role:
+  about: An `instance` container is part of each instance, and a `worker` is a process type. A `service`, such as a database, runs once per region and outlives releases. With `none`, it runs only where `release` or `processes` names it.
+  rollback: restored
+  loses: [folder, service]
+  example: instance
+compose.services.NAME.port:
+  about: The port at which the container receives requests. It replaces the routes of its labels. For a `service`, the port on which it listens.
+  rollback: restored
+  loses: []
+  otherwise: only the routes of Traefik's labels or `VIRTUAL_HOST`
+  example: 8080
+compose.services.NAME.tls:
+  about: Whether the container speaks TLS at that port.
+  rollback: restored
+  loses: []
+  default: false
+  example: true
+compose.services.NAME.host:
+  about: Only requests for these hosts go to the container. A star stands for any text. The region must list the host too.
+  rollback: restored
+  loses: []
+  otherwise: any host
+  example: "files.*"
+compose.services.NAME.path:
+  about: Only requests whose path begins with this go to the container.
+  rollback: restored
+  loses: []
+  otherwise: any path
+  example: /api
+compose.services.NAME.strip:
+  about: Removes `path` from a request before the container receives it.
+  rollback: restored
+  loses: []
+  default: false
+  beside: { path: /api }
+  example: true
+compose.services.NAME.ignoreMiddlewares:
+  about: Middlewares of Traefik that the routes may run without. Any other that the router cannot apply stops the release, because it may control access.
+  rollback: restored
+  loses: []
+  example: [security-headers]
+compose.services.NAME.build:
+  about: Builds the image from this Dockerfile, for a service that only names an image. A path is short for `dockerfile`.
+  rollback: restored
+  loses: []
+  otherwise: the build of the Compose file
+  example: docker/Dockerfile.api
+compose.services.NAME.build.context:
+  about: The folder that is built.
+  rollback: restored
+  loses: []
+  otherwise: the context of the Compose file, or else the root
+  example: api
+compose.services.NAME.build.dockerfile:
+  about: The Dockerfile, by its path in the repository.
+  rollback: restored
+  loses: []
+  otherwise: that of the Compose file, or else `Dockerfile` in the context
+  example: docker/Dockerfile.api
+compose.services.NAME.build.target:
+  about: The stage that becomes the image.
+  rollback: restored
+  loses: []
+  otherwise: that of the Compose file, or else the last stage
+  example: production
+compose.services.NAME.files:
+  about: Uncommitted files that the build needs in its context. Each is the value of the configuration key `file.PATH`, with `_` for each `/`.
+  rollback: restored
+  loses: []
+  example: [frontend/.env]
+compose.services.NAME.data:
+  about: Paths in the container that are kept as the region's data, besides its volumes. A mounted folder of the repository is filled from the commit once.
+  rollback: restored
+  loses: [folder]
+  example: [/app/uploads]
+compose.services.NAME.data[].file:
+  about: A single file that is kept, such as a SQLite database.
+  rollback: restored
+  loses: [folder]
+  example: /app/db.sqlite3
+compose.services.NAME.writable:
+  about: Paths in the container whose content belongs to one instance and is removed with it, even inside a volume.
+  rollback: restored
+  loses: [folder]
+  example: [/app/static]
+compose.services.NAME.prepare:
+  about: A command that runs in each instance, in a container like this one, before this one starts.
+  rollback: restored
+  loses: []
+  example: python manage.py collectstatic --noinput
+compose.services.NAME.once:
+  about: The container runs to completion while its instance starts.
+  rollback: restored
+  loses: []
+  otherwise: "`true` if another service waits for it with `service_completed_successfully`"
+  example: true
+compose.services.NAME.overlap:
+  about: Lets a worker of the new release start before that of the previous one has stopped.
+  rollback: restored
+  loses: []
+  default: false
+  beside: { role: worker }
+  example: true
+compose.services.NAME.engine:
+  about: The database that a `service` runs, if the name of its image does not tell.
+  rollback: restored
+  loses: [service]
+  otherwise: recognised by the image
+  beside: { role: service }
+  example: postgresql
+
 release:
   about: The release command, which runs once per release and region before instances start. A command is short for `release.run`.
   rollback: unused
@@ -123,6 +252,17 @@ release.run:
   rollback: unused
   loses: [unchecked]
   example: node migrate.js
+release.service:
+  about: The service of the Compose file in whose container the command runs. Without `run`, a service with the role `none` runs its own command.
+  rollback: unused
+  loses: [unchecked]
+  otherwise: the first instance container that has a build
+  example: web
+release.atStart:
+  about: With `compose`, says that the application migrates when it starts. One instance then starts in place of a command, so that `copy` can try it.
+  rollback: unused
+  loses: []
+  example: true
 release.timeout:
   about: The time after which the command fails, from `1s` to `24h`.
   rollback: unused
@@ -193,6 +333,12 @@ processes.NAME.start:
   rollback: restored
   loses: [unchecked]
   example: node worker.js
+processes.NAME.service:
+  about: The service of the Compose file in whose container the process runs. Without `start`, it runs that service's own command.
+  rollback: restored
+  loses: [unchecked]
+  otherwise: the container of the release command
+  example: web
 processes.NAME.size:
   about: The number of instances in each region.
   rollback: restored

@@ -2,11 +2,12 @@ import { type Static, Type } from "typebox"
 import { maxima } from "../core/model/maxima.ts"
 import type { Policy, ProcessPolicy } from "../core/model/policy.ts"
 import { bytesOf, durationOf } from "./units.ts"
-import { command, duration, maybe, memory, named, strict } from "./values.ts"
+import { command, composeName, duration, maybe, memory, named, strict } from "./values.ts"
 
 const ProcessSchema = Type.Object(
   {
-    start: command,
+    start: maybe(command),
+    service: maybe(composeName),
     size: maybe(Type.Integer({ minimum: 0, maximum: maxima.instances })),
     strategy: maybe(
       Type.Literal("recreate", { description: "recreate: two releases never run at the same time" }),
@@ -23,8 +24,10 @@ const ProcessSchema = Type.Object(
 
 export type ProcessFile = Static<typeof ProcessSchema>
 
+export const processNamePattern = "^(?!(web|release)$)[A-Za-z][A-Za-z0-9_-]{0,29}$"
+
 export const ProcessesSchema = named(
-  "^(?!(web|release)$)[A-Za-z][A-Za-z0-9_-]{0,29}$",
+  processNamePattern,
   "up to 30 letters, digits, - and _; use the top-level keys start and release for web and release",
   Type.Union([command, ProcessSchema]),
   { maxProperties: 20 },
@@ -36,7 +39,8 @@ export function processesPolicy(declared: Static<typeof ProcessesSchema> = {}): 
     if (process.schedule !== undefined) return []
     return {
       name,
-      start: process.start,
+      start: process.start ?? "",
+      ...(process.service === undefined ? {} : { service: process.service }),
       size: process.size ?? 1,
       ...(process.strategy ? { recreate: true } : {}),
       ...(process.memory === undefined ? {} : { memory: bytesOf(process.memory) }),

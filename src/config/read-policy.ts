@@ -1,5 +1,6 @@
 import type { Policy } from "../core/model/policy.ts"
 import { isCompared, treatmentOf } from "../core/rollout/treatment.ts"
+import type { CommitFiles } from "../ports/source.ts"
 import { checkAccepted } from "./accept.ts"
 import { checkAddresses } from "./addresses.ts"
 import { applyAliases } from "./aliases.ts"
@@ -9,6 +10,8 @@ import { checkDecisions } from "./check-decisions.ts"
 import { checkImage } from "./check-image.ts"
 import { checkIngress } from "./check-ingress.ts"
 import { checkBuildRoot, checkRecreate, checkReleaseTimes, checkRuntime } from "./check-runtime.ts"
+import { checkCompose } from "./compose/check.ts"
+import { readCompose, withCompose, withoutHttp } from "./compose/policy.ts"
 import { Yaml } from "./document.ts"
 import { endpointMetricProblem, uncountedVisitors } from "./endpoint-metrics.ts"
 import { checkExplore } from "./explore.ts"
@@ -38,8 +41,13 @@ import { checkTypography } from "./typography.ts"
 import { durationOf, listenOf, weightsOf } from "./units.ts"
 
 export type Read =
-  | { readonly policy: Policy; readonly warnings: readonly Problem[] }
-  | { readonly problems: readonly Problem[] }
+  | {
+      readonly policy: Policy
+      readonly warnings: readonly Problem[]
+      /** What the Compose files have that is ignored, each with the reason. */
+      readonly ignored?: readonly string[]
+    }
+  | { readonly problems: readonly Problem[]; readonly needsFiles?: true }
 
 /**
  * Reads immunity.yaml of one commit, with the server's pins on top, as a policy. Any error is reported with
@@ -51,6 +59,8 @@ export function readPolicy(
     readonly file: string
     readonly pins?: string | undefined
     readonly folder?: string | undefined
+    /** Called only for a file with `compose`. With `unread`, the policy lacks the containers and must not be run. */
+    readonly files?: (() => CommitFiles) | "unread" | undefined
   },
 ): Read {
   const yaml = new Yaml(text, options.file)
@@ -67,8 +77,26 @@ export function readPolicy(
   applyAliases(pins)
   pins.checkWith(PinsSchema)
   if (yaml.hasErrors || pins.hasErrors) return { problems: [...yaml.problems, ...pins.problems] }
-  const file = yaml.value as File
+  const written = yaml.value as File
   const pinned = (pins.value ?? {}) as Pins
+  checkCompose(yaml, applyPins(written, pinned))
+  if (written.compose && yaml.hasErrors) return { problems: yaml.problems }
+  const { files } = options
+  if (written.compose && !files) {
+    yaml.problem(
+      "C211",
+      ["compose"],
+      "the Compose files cannot be read here; run immunity validate in the repository",
+    )
+    return { problems: yaml.problems, needsFiles: true }
+  }
+  const compose =
+    written.compose && typeof files === "function" ? readCompose(yaml, written, files(), pinned) : undefined
+  if (written.compose && yaml.hasErrors) return { problems: yaml.problems }
+  const hasNoHttp = compose
+    ? compose.run.routes.length === 0
+    : written.compose && !written.regions.some(({ listen, host }) => listen ?? host)
+  const file = hasNoHttp ? withoutHttp(written) : written
   const effective = applyPins(file, pinned)
   references(yaml, file)
   metricReferences(yaml, effective)
@@ -91,7 +119,7 @@ export function readPolicy(
   for (const { path, message } of missingPinTargets(file, pinned))
     pins.problem("C206", path, message, "error", true)
   if (yaml.hasErrors || pins.hasErrors) return { problems: [...yaml.problems, ...pins.problems] }
-  const policy = markPinned(resolvePolicy(effective), pinned)
+  const policy = markPinned(withCompose(resolvePolicy(effective), compose), pinned)
   for (const { path, message } of bypassedPins(file, policy, pinned))
     yaml.problem("C206", path, message, "error", true)
   checkRecreate(yaml, effective, policy)
@@ -117,7 +145,9 @@ export function readPolicy(
   for (const message of delayWarnings(policy)) yaml.problem("C308", ["metrics"], message, "warning", true)
   for (const message of tooShortForKayenta(policy)) yaml.problem("C308", ["judge"], message, "warning", true)
   const problems = [...yaml.problems, ...pins.problems]
-  return yaml.hasErrors ? { problems } : { policy, warnings: problems }
+  return yaml.hasErrors
+    ? { problems }
+    : { policy, warnings: problems, ...(compose && { ignored: compose.ignored }) }
 }
 
 /** Undefined where only the server knows. */

@@ -1,7 +1,7 @@
 import { type Static, Type } from "typebox"
 import type { CopyPolicy, Policy } from "../core/model/policy.ts"
 import { bytesOf, durationOf } from "./units.ts"
-import { command, duration, maybe, memory, strict } from "./values.ts"
+import { command, composeName, duration, maybe, memory, strict } from "./values.ts"
 
 export const CopySchema = Type.Union([
   Type.Boolean(),
@@ -23,7 +23,14 @@ export type CopyOptions = Exclude<Static<typeof CopySchema>, boolean>
 export const ReleaseSchema = Type.Union([
   command,
   Type.Object(
-    { run: command, timeout: maybe(duration), interruptible: maybe(Type.Boolean()), copy: maybe(CopySchema) },
+    {
+      run: maybe(command),
+      service: maybe(composeName),
+      atStart: maybe(Type.Literal(true, { description: "true: the application migrates when it starts" })),
+      timeout: maybe(duration),
+      interruptible: maybe(Type.Boolean()),
+      copy: maybe(CopySchema),
+    },
     strict,
   ),
 ])
@@ -35,7 +42,7 @@ export function releaseCommandPolicy(
 ): Pick<Policy, "releaseCommand"> {
   if (release === undefined) return {}
   const {
-    run,
+    run = "",
     timeout = "30m",
     interruptible,
     copy,

@@ -99,12 +99,12 @@ function policyOf(file: File): Policy {
   }
 }
 
-const buildOf = ({ build = {} }: File): Policy["build"] => ({
+const buildOf = ({ build = {}, compose }: File): Policy["build"] => ({
   ...(build.root?.startsWith("..") ? { root: build.root } : {}),
   command: build.command,
   output: build.output ?? ".",
-  network: build.network ?? "none",
-  timeout: duration(build.timeout, "10m"),
+  network: build.network ?? (compose ? "allowed" : "none"),
+  timeout: duration(build.timeout, compose ? "30m" : "10m"),
   ...(build.dockerfile === undefined ? {} : { dockerfile: posix.normalize(build.dockerfile) }),
   ...(build.target === undefined ? {} : { target: build.target }),
   ...(build.by ? { by: build.by } : {}),
@@ -112,11 +112,11 @@ const buildOf = ({ build = {} }: File): Policy["build"] => ({
   ...(build.config ? { config: build.config } : {}),
 })
 
-const runOf = ({ start = "", run = {}, build, services }: File): Policy["run"] => ({
+const runOf = ({ start = "", run = {}, build, services, compose }: File): Policy["run"] => ({
   start,
-  ...(build?.dockerfile === undefined ? {} : { fromDockerfile: true }),
+  ...(build?.dockerfile === undefined && !compose ? {} : { fromDockerfile: true }),
   ...(run.protocol === undefined || run.protocol === "http1" ? {} : { protocol: run.protocol }),
-  health: healthOf(run.health, build?.dockerfile !== undefined),
+  health: healthOf(run.health, build?.dockerfile !== undefined || compose !== undefined),
   drain: duration(run.drain, "20s"),
   memory: run.memory === undefined ? undefined : bytesOf(run.memory),
   ...(run.cpus === undefined ? {} : { cpus: run.cpus }),

@@ -22,7 +22,8 @@ export function schedulesPolicy(
     return [
       {
         name,
-        start: process.start,
+        start: process.start ?? "",
+        ...(process.service === undefined ? {} : { service: process.service }),
         cron,
         timeout: durationOf(process.timeout ?? "1h"),
         regions: process.regions ?? usual.map((region) => region.name),

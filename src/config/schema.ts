@@ -9,6 +9,7 @@ import { PodFields } from "../ports/pod-fields.ts"
 import { HostsSchema, PasswordSchema, PathsSchema } from "./address-schema.ts"
 import { Autoscale } from "./autoscale.ts"
 import { AwsSchema } from "./aws.ts"
+import { ComposeSchema } from "./compose/schema.ts"
 import { GatewaySchema } from "./gateway.ts"
 import { HooksSchema } from "./hooks.ts"
 import { MetricSchema } from "./metric-schema.ts"
@@ -421,6 +422,7 @@ export const FileSchema = Type.Object(
     ),
     start: maybe(command),
     static: maybe(StaticSchema),
+    compose: maybe(ComposeSchema),
     release: maybe(ReleaseSchema),
     processes: maybe(ProcessesSchema),
     services: maybe(ServicesSchema),

@@ -154,14 +154,16 @@ export function checkServices(
         )
       owners.set(variable, `the service ${name}`)
     }
-    const image = imageOf(service.definition)
-    if (!problem && pin && !pin.images.some((allowed) => isAllowed(image, withRegistry(allowed))))
-      report(
-        "C206",
-        `the server does not allow the image ${image} (it allows ${pin.images.join(", ") || "none"}). Choose another, or ask an administrator to add it to the pin \`services.images\` with \`immunity app policy\``,
-      )
+    const refusal = !problem && pinnedImageProblem(imageOf(service.definition), pin)
+    if (refusal) report("C206", refusal)
   }
 }
+
+/** Why the server's pin `services.images` forbids the image of a service. */
+export const pinnedImageProblem = (image: string, pin: Surroundings["pin"]): string | undefined =>
+  pin && !pin.images.some((allowed) => isAllowed(withRegistry(image), withRegistry(allowed)))
+    ? `the server does not allow the image ${image} (it allows ${pin.images.join(", ") || "none"}). Choose another, or ask an administrator to add it to the pin \`services.images\` with \`immunity app policy\``
+    : undefined
 
 const isAllowed = (image: string, allowed: string): boolean =>
   allowed.endsWith("*")

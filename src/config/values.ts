@@ -3,6 +3,7 @@ import { dataFolder } from "../core/model/data-folder.ts"
 import { httpToken } from "../core/model/http-token.ts"
 import { maxima } from "../core/model/maxima.ts"
 import { routerNames } from "../core/model/routers.ts"
+import { composeNamePattern } from "../ports/compose-schemas.ts"
 import {
   amountPattern,
   durationPattern,
@@ -118,6 +119,10 @@ export const command = Type.String({
   maxLength: 10_000,
   pattern: withoutNul,
   description: "a command without NUL characters",
+})
+export const composeName = Type.String({
+  pattern: composeNamePattern,
+  description: "the name of a service of the Compose file such as api",
 })
 export const positiveInteger = Type.Integer({ minimum: 1, maximum: maxima.instances })
 /** A map whose keys are names of the author's choice, in this form; other keys are errors. */

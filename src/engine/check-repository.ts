@@ -39,7 +39,8 @@ export async function checkRepository(
   try {
     head = await source.head(from, signal)
     const seen = (await source.commits(from, undefined, head, 1, signal)).at(-1)
-    const read = (await policyReader(parts, app, from))(seen?.config)
+    const policyOf = await policyReader(parts, app, from)
+    const read = await policyOf(seen?.config, () => seen && source.tree?.(from, seen.commit, signal))
     if ("policy" in read) {
       const missing = expected.length > 0 ? await source.missing(from, expected, head, signal) : []
       return { kind: "well", policy: read.policy, missing }

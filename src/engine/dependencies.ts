@@ -18,7 +18,7 @@ import type { Prober } from "../ports/prober.ts"
 import type { RequestMetrics } from "../ports/request-metrics.ts"
 import type { Sealer } from "../ports/sealer.ts"
 import type { Snapshots } from "../ports/snapshots.ts"
-import type { CommitSource } from "../ports/source.ts"
+import type { CommitFiles, CommitSource } from "../ports/source.ts"
 import type { TrafficHistory } from "../ports/traffic-history.ts"
 import type { FalseAlarmBudget } from "./false-alarm-budget.ts"
 import type { TrafficRecorder } from "./history/traffic-recorder.ts"
@@ -73,7 +73,9 @@ export type ReadPolicy = (
   names: readonly AppName[],
   /** The file's folder in its repository, which is "" at the top; absent: unknown. */
   folder?: string,
-) => { readonly policy: Policy } | Rejection
+  /** With `unread`, the policy lacks the containers of `compose`, and must not be run. */
+  files?: CommitFiles | "unread",
+) => { readonly policy: Policy } | (Rejection & { readonly needsFiles?: true })
 
 /** Intervals and time limits, in milliseconds. */
 export type Pace = {

@@ -80,16 +80,11 @@ export async function newCommits(
     formerSource && formerSource.folder !== source.folder ? (formerSource.folder ?? "") : undefined
   const found = await parts.source.commits(source, since, head, maxCommitsPerPoll, signal, formerFolder)
   const policyOf = await policyReader(parts, app.app, app.source)
-  const seen = found
-    .filter(({ commit }) => !ids.includes(commit))
-    .map(
-      ({ config, ...commit }): Input => ({
-        type: "commit-seen",
-        ...by,
-        ...commit,
-        config: policyOf(config),
-      }),
-    )
+  const seen: Input[] = []
+  for (const { config: text, ...commit } of found.filter(({ commit }) => !ids.includes(commit))) {
+    const config = await policyOf(text, () => parts.source.tree?.(app.source, commit.commit, signal))
+    seen.push({ type: "commit-seen", ...by, ...commit, config })
+  }
   return { inputs: [...rewritten, ...seen, ...read] }
 }
 

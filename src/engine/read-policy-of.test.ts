@@ -15,5 +15,5 @@ it("a path reaches an application that the file calls by its new name", async ()
     namesOf: names.of,
   }
   const read = await policyReader(parts, "papi", { url: "/git/papi", branch: "main" })
-  expect(read("")).toMatchObject({ policy: { regions: [{ paths: [{ app: "api" }] }] } })
+  expect(await read("", "unread")).toMatchObject({ policy: { regions: [{ paths: [{ app: "api" }] }] } })
 })

@@ -20,6 +20,24 @@ export type SeenCommit = {
   readonly config: string | undefined
 }
 
+/** What a commit has, by paths from the top of the repository. */
+export type CommitListing = {
+  /** The folder of immunity.yaml, which is "" at the top. */
+  readonly folder: string
+  readonly entries: ReadonlyMap<string, "file" | "link" | "submodule">
+}
+
+/** A larger file has no text. */
+export const maxCommitFileBytes = 1024 ** 2
+
+/** `read` never follows a symbolic link: it gives the link's target. */
+export type CommitFiles = CommitListing & { readonly read: (path: string) => string | undefined }
+
+/** Like `CommitFiles`, but several files are read at once. */
+export type CommitTree = CommitListing & {
+  readonly readAll: (paths: readonly string[]) => Promise<ReadonlyMap<string, string>>
+}
+
 /** The repository can be read, but lacks the branch. `successor`: its default branch, or else any other. */
 export class BranchMissing extends Error {
   readonly successor: string
@@ -53,6 +71,8 @@ export interface CommitSource {
     signal: AbortSignal,
     formerFolder?: string,
   ): Promise<readonly SeenCommit[]>
+  /** The files of a commit, for an immunity.yaml that refers to some. */
+  tree?(source: Source, commit: CommitId, signal: AbortSignal): Promise<CommitTree>
   /** The given commits that are not in the history of `head`. */
   missing(
     source: Source,

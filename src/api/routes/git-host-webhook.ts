@@ -76,7 +76,8 @@ async function comment(
   const signal = AbortSignal.timeout(patience)
   const path = configPathOf(source)
   const file = await gitHost.file(path, head, signal)
-  const read = (await policyReader({ ...parts, namesOf: parts.engine.names.of }, app.app, source))(file)
+  const policyOf = await policyReader({ ...parts, namesOf: parts.engine.names.of }, app.app, source)
+  const read = await policyOf(file, "unread")
   const present = newestRelease(app)?.policy
   const found =
     "problems" in read ? read.problems.map(code) : present ? lostProtection(present, read.policy) : []

@@ -45,7 +45,7 @@ async function given(
   app: string,
   yaml: string,
 ): Promise<CheckRequest> {
-  const read = readPolicy(yaml, await policies.get(app), engine.names.of(app))
+  const read = readPolicy(yaml, await policies.get(app), engine.names.of(app), undefined, "unread")
   if ("policy" in read) return read
   throw new ApiError("bad-request", read.problems.join("\n"))
 }

@@ -9,6 +9,7 @@ import { decodeText } from "../../core/model/decode-text.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { describeService } from "../../core/model/services.ts"
 import { treatments } from "../../core/rollout/treatment.ts"
+import { workingFiles } from "../../lib/commit-files.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { repositoryAt } from "../../lib/local-repository.ts"
 import { line } from "../../lib/terminal.ts"
@@ -44,7 +45,11 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
     if (!existsSync(file)) throw new Stop(exit.usage, `${file} does not exist; create it with: immunity init`)
     if (statSync(file).isDirectory()) throw new Stop(exit.usage, `${file} is a folder; specify a file`)
     const text = decodeText(readFileSync(file))
-    const read = readPolicy(text, { file, folder: repositoryAt(dirname(resolve(file)))?.folder })
+    const read = readPolicy(text, {
+      file,
+      folder: repositoryAt(dirname(resolve(file)))?.folder,
+      files: () => workingFiles(file),
+    })
     return {
       file,
       text,
@@ -57,6 +62,7 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
             besides: [],
             unavailable: [],
             losses: [],
+            ignored: [],
           }
         : {
             ok: true,
@@ -66,16 +72,29 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
             besides: conflictsWith(read.policy, apps),
             unavailable: unavailableProtections(read.policy),
             losses: lossesOfFile(resolve(file), read.policy),
+            ignored: read.ignored ?? [],
           }),
     }
   })
   if (json) process.stdout.write(`${JSON.stringify(found.map(({ text: _, ...report }) => report))}\n`)
   else {
-    for (const { file, text, problems, ok, regions, runs, besides: report, unavailable, losses } of found) {
+    for (const {
+      file,
+      text,
+      problems,
+      ok,
+      regions,
+      runs,
+      besides: report,
+      unavailable,
+      losses,
+      ignored,
+    } of found) {
       if (problems.length > 0) for (const row of printProblems(problems, text).split("\n")) line(row)
       if (ok) line(`${file} is valid`)
       for (const one of runs) line(`  ${one}`)
       for (const { region, treatment } of regions) line(`  ${region}: ${treatment}`)
+      for (const one of ignored) line(`  ignored: ${one}`)
       for (const one of [...losses.map(describeLoss), ...report, ...unavailable]) line(`! ${one}`)
     }
   }

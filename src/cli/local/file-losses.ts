@@ -7,6 +7,7 @@ import { lossesBetween } from "../../core/losses/losses.ts"
 import { decodeText } from "../../core/model/decode-text.ts"
 import { entryOf } from "../../core/model/losses.ts"
 import type { Policy } from "../../core/model/policy.ts"
+import { filesAt } from "../../lib/commit-files.ts"
 import { parseDockerfile } from "../../lib/dockerfile.ts"
 import { isNamed, settingsOfStage, stagesOf } from "../../lib/dockerfile-stages.ts"
 import { repositoryAt } from "../../lib/local-repository.ts"
@@ -37,7 +38,9 @@ export function lossesOfFile(file: string, policy: Policy): readonly FileLoss[] 
     }
     const text = read(basename(file))
     const earlier =
-      text === undefined ? undefined : readPolicy(text, { file, folder: repositoryAt(folder)?.folder })
+      text === undefined
+        ? undefined
+        : readPolicy(text, { file, folder: repositoryAt(folder)?.folder, files: () => filesAt(commit, file) })
     return earlier && "policy" in earlier ? lossesBetween(declaredBy(earlier.policy, read), next) : []
   })
   const open = losses.flatMap((loss) =>

@@ -58,7 +58,7 @@ const proofOf = async (options: Common, target: string): Promise<string> => {
 
 function policyIn(file: string): Policy {
   const text = textOf(file)
-  const found = readPolicy(text, { file })
+  const found = readPolicy(text, { file, files: "unread" })
   if ("problems" in found) throw new Stop(exit.config, printProblems(found.problems, text))
   return found.policy
 }

@@ -1,5 +1,6 @@
 import { readPolicy } from "../../config/read-policy.ts"
 import type { ReadPolicy } from "../../engine/dependencies.ts"
+import type { CommitFiles } from "../../ports/source.ts"
 
 /** Reads the immunity.yaml of a commit for an application, which it may call by any of its names. */
 export function policyFor(
@@ -7,13 +8,19 @@ export function policyFor(
   pins: string | undefined,
   names: readonly string[],
   folder?: string,
+  files?: CommitFiles | "unread",
 ): ReturnType<ReadPolicy> {
   if (text === undefined)
     return {
       problems: ["there is no immunity.yaml at this commit; commit the file that immunity init writes"],
       lacksFile: true,
     }
-  const read = readPolicy(text, { file: "immunity.yaml", pins, folder })
+  const read = readPolicy(text, {
+    file: "immunity.yaml",
+    pins,
+    folder,
+    files: typeof files === "object" ? () => files : files,
+  })
   if ("problems" in read) {
     return {
       problems: read.problems
@@ -21,6 +28,7 @@ export function policyFor(
         .map(
           (problem) => `${problem.file}:${problem.line}:${problem.column} ${problem.code} ${problem.message}`,
         ),
+      ...(read.needsFiles && { needsFiles: true }),
     }
   }
   const [identifier = read.policy.app] = names

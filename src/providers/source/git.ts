@@ -1,6 +1,7 @@
 import type { CommitId } from "../../core/model/ids.ts"
 import { commitHeader } from "../../lib/commit-header.ts"
 import type { CommitSource, SeenCommit } from "../../ports/source.ts"
+import { treeAt } from "./commit-tree.ts"
 import { readAddress, readCommitId, type TokenOf } from "./git-address.ts"
 import { defaultLimits, type GitLimits } from "./git-limits.ts"
 import {
@@ -76,6 +77,11 @@ export function gitSource(options: GitSourceOptions): CommitSource {
         previous = id
       }
       return seen
+    },
+
+    async tree(source, commit, signal) {
+      const id = readCommitId(commit)
+      return treeAt(await mirrors.find(source, id, signal), id, source.folder ?? "", signal)
     },
 
     async missing(source, commits, head, signal) {

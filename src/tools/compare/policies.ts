@@ -6,7 +6,9 @@ import { decodeText } from "../../core/model/decode-text.ts"
 import type { ExplorePolicy, Policy } from "../../core/model/policy.ts"
 import { declaredChanges } from "../../core/releases/intended-changes.ts"
 import { engineSocket } from "../../installation/local-providers.ts"
+import { filesAt, workingFiles } from "../../lib/commit-files.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import type { CommitFiles } from "../../ports/source.ts"
 import { describeProject } from "../init/describe-project.ts"
 import { type Commit, fileAt } from "./commits.ts"
 
@@ -23,18 +25,22 @@ export async function policiesOf(base: Commit, head: Commit, config: string | un
     throw new Stop(exit.usage, `--config ${config} is not a file; name an immunity.yaml, or omit the option`)
   const committed = (commit: Commit): Policy | undefined => {
     const text = config === undefined ? fileAt(commit, fileName) : undefined
-    return text === undefined ? undefined : policyIn(text, `${commit.id.slice(0, 7)}:${fileName}`)
+    return text === undefined
+      ? undefined
+      : policyIn(text, `${commit.id.slice(0, 7)}:${fileName}`, () => filesAt(commit.id, fileName))
   }
   const file = config ?? fileName
-  const local = existsSync(file) ? policyIn(decodeText(readFileSync(file)), file) : undefined
+  const local = existsSync(file)
+    ? policyIn(decodeText(readFileSync(file)), file, () => workingFiles(fileName))
+    : undefined
   const own = committed(head) ?? local ?? (await policyByTrial())
   const accept = declaredChanges(own) ?? []
   const explore = local?.explore ?? own.explore ?? { ...explorePolicy({}), accept }
   return { base: committed(base) ?? own, head: own, explore }
 }
 
-function policyIn(text: string, file: string): Policy {
-  const read = readPolicy(text, { file })
+function policyIn(text: string, file: string, files: () => CommitFiles): Policy {
+  const read = readPolicy(text, { file, files })
   if ("policy" in read) return read.policy
   throw new Stop(exit.config, printProblems(read.problems, text))
 }
@@ -45,7 +51,7 @@ async function policyByTrial(): Promise<Policy> {
   )
   const from = (await engineSocket()) === undefined ? "source" : undefined
   const { file, works, verdict } = await describeProject({ trial: true, from }, "assume")
-  if (works) return policyIn(file, fileName)
+  if (works) return policyIn(file, fileName, () => workingFiles(fileName))
   throw new Stop(
     exit.undecided,
     [

@@ -9,6 +9,7 @@ import { newestPolicy } from "../../core/state/newest-policy.ts"
 import { storeAt, type Where } from "../../installation/backup.ts"
 import { type ComputeFlags, computeOf } from "../../installation/compute-choice.ts"
 import { isPlatform, recordedPlatform } from "../../installation/platform-record.ts"
+import { workingFiles } from "../../lib/commit-files.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import type { Diagnosis } from "./diagnosis.ts"
@@ -47,7 +48,7 @@ export async function preflight(options: PreflightOptions): Promise<readonly Dia
 function fromFile(file: string): Subject {
   if (!existsSync(file) || !statSync(file).isFile())
     throw new Stop(exit.usage, `--file must be the path of an immunity.yaml, not "${file}"`)
-  const read = readPolicy(decodeText(readFileSync(file)), { file })
+  const read = readPolicy(decodeText(readFileSync(file)), { file, files: () => workingFiles(file) })
   if ("policy" in read) return checking([read.policy], file)
   const says = `${file} is invalid, so the resources that it names are not checked`
   return { policies: [], findings: [{ about, state: "problem", says, next: `immunity validate ${file}` }] }

@@ -5,6 +5,7 @@ import { readPolicy } from "../../config/read-policy.ts"
 import { decodeText } from "../../core/model/decode-text.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { engineSocket } from "../../installation/local-providers.ts"
+import { workingFiles } from "../../lib/commit-files.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { familyOf } from "../../preflight/throwaway/declared-services.ts"
 import type { Description, InitOptions } from "./describe-project.ts"
@@ -29,7 +30,7 @@ export async function checkFile(
 ): Promise<Omit<Description, "file">> {
   if (!existsSync(file)) throw new Stop(exit.usage, `${file} does not exist; create it with: immunity init`)
   const text = decodeText(readFileSync(file))
-  const read = readPolicy(text, { file })
+  const read = readPolicy(text, { file, files: () => workingFiles(file) })
   if ("problems" in read) throw new Stop(exit.config, printProblems(read.problems, text))
   const { policy } = read
   const folder = resolve(policy.build.root ?? ".")

@@ -1,4 +1,5 @@
 // On a server, `init` offers to take the steps that it would otherwise print.
+
 import { existsSync, readFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { ConfigurationView } from "../../../api/contract/configuration.ts"
@@ -8,6 +9,7 @@ import { decodeText } from "../../../core/model/decode-text.ts"
 import type { Policy } from "../../../core/model/policy.ts"
 import { readSettings } from "../../../data/backup/settings.ts"
 import { locationsIn } from "../../../installation/locations.ts"
+import { workingFiles } from "../../../lib/commit-files.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 import { line, safe } from "../../../lib/terminal.ts"
@@ -45,7 +47,10 @@ const again = "To continue here, run: immunity init --check"
  * source or a value that the server has.
  */
 export async function offerDeployment(deployment: Deployment): Promise<void> {
-  const read = readPolicy(decodeText(readFileSync("immunity.yaml")), { file: "immunity.yaml" })
+  const read = readPolicy(decodeText(readFileSync("immunity.yaml")), {
+    file: "immunity.yaml",
+    files: () => workingFiles("immunity.yaml"),
+  })
   if ("problems" in read) return
   const [{ policy }, { files, origin }] = [read, deployment]
   const apps = (await client({}).get<readonly AppSummary[]>("/v1/apps")).map(({ app }) => app)

@@ -1,13 +1,9 @@
 // Paths on this machine are relative to the project's root and normalized, with "." for the root.
 // A path that leaves the root keeps its leading ../, / or ~.
 
-/** A variable without a value stays in the text as ${NAME}, and is listed in `unset`. */
-export type Value = {
-  readonly text: string
-  readonly unset: readonly string[]
-  /** The file with the value. */
-  readonly from: string
-}
+import type { Value } from "../../../config/compose/interpolate.ts"
+
+export type { Value }
 
 export type Mount = {
   readonly kind: "volume" | "bind" | "tmpfs"

@@ -1,9 +1,21 @@
 import { posix } from "node:path"
+import { readEnvFile } from "../../../config/compose/env-files.ts"
+import { isRemote, pathIn, resolvePath } from "../../../config/compose/paths.ts"
+import { hasReadOnly, isTrue, linksOf, mountParts, portParts } from "../../../config/compose/short-forms.ts"
+import {
+  at,
+  entriesOf,
+  itemsOf,
+  type Tree,
+  textAt,
+  textIn,
+  valueIn,
+  wrong,
+} from "../../../config/compose/yaml-tree.ts"
+import { splitWords } from "../../../core/model/compose/templates.ts"
 import type { Project } from "../project.ts"
-import { exampleOf, readEnvFile } from "./env-files.ts"
+import { exampleOf } from "./examples.ts"
 import type { ComposeService, Mount, Value } from "./model.ts"
-import { isRemote, pathIn, resolvePath } from "./paths.ts"
-import { at, entriesOf, itemsOf, type Tree, textAt, textIn, valueIn, wrong } from "./yaml-tree.ts"
 
 type Port = ComposeService["ports"][number]
 /** Collects the keys that the result represents only in part. */
@@ -71,10 +83,6 @@ export function readService(
   }
 }
 
-/** Each link as the name of a service and its optional alias. */
-export const linksOf = (service: Tree): readonly (readonly string[])[] =>
-  itemsOf(at(service, "links")).map((link) => textIn(link).split(":"))
-
 const keysOf = (tree: Tree, prefix = ""): readonly string[] =>
   entriesOf(tree).flatMap(([key, value]) => {
     if (key.startsWith("x-") || value.kind === "null") return []
@@ -130,26 +138,10 @@ function environmentOf(project: Project, service: Tree): Pick<ComposeService, "e
   }
 }
 
-const token = /((?:[^\s\\'";&|<>]|\\.|'[^']*'|"(?:\\.|[^"\\])*")+)|\S/gs
-const unescaped = (text: string): string =>
-  text.replaceAll(/\\(.)/gs, (_, char: string) => ({ n: "\n", t: "\t" })[char] ?? char)
-
-/** Like Compose, it ends the command at the first shell operator outside quotes, such as && or 2>. */
 function wordsOf(tree: Tree | undefined): readonly string[] | undefined {
   if (!tree) return undefined
   if (tree.kind === "list") return itemsOf(tree).map(textIn)
-  const [text, words] = [textIn(tree), [] as string[]]
-  for (const { 0: found, 1: word, index } of text.matchAll(token)) {
-    if (word === undefined) return /[;&|<>]/.test(found) ? words : wrong(tree, "close its quote or escape")
-    if (/^\d+$/.test(word) && text[index + word.length] === ">") break
-    words.push(
-      word.replaceAll(
-        /\\.|'([^']*)'|"((?:\\.|[^"\\])*)"/gs,
-        (escaped, single?: string, double?: string) => single ?? unescaped(double ?? escaped),
-      ),
-    )
-  }
-  return words
+  return splitWords(textIn(tree)) ?? wrong(tree, "close its quote or escape")
 }
 
 function portsOf(service: Tree, partly: Partly): readonly Port[] {
@@ -176,13 +168,6 @@ function portsOf(service: Tree, partly: Partly): readonly Port[] {
   )
 }
 
-function portParts(item: Tree): readonly (string | undefined)[] {
-  if (item.kind === "mapping") return ["target", "published", "protocol"].map((key) => textAt(item, key))
-  const [address = "", protocol] = textIn(item).split("/")
-  const [target, published] = address.split(":").reverse()
-  return [target, published, protocol]
-}
-
 function mountsOf(service: Tree, partly: Partly): readonly Mount[] {
   const volumes = itemsOf(at(service, "volumes")).flatMap((item): readonly Mount[] => {
     const [type, source, target, isReadOnly] = mountParts(item)
@@ -205,20 +190,6 @@ function mountsOf(service: Tree, partly: Partly): readonly Mount[] {
   return [...new Map(all.map((mount) => [mount.target, mount])).values()]
 }
 
-function mountParts(
-  item: Tree,
-): readonly [type: string, source: string | undefined, target: string | undefined, boolean] {
-  const long = item.kind === "mapping" ? item : undefined
-  const [source, text] = long ? [textAt(long, "source"), textAt(long, "target")] : [undefined, textIn(item)]
-  // Compose takes a volume that is one variable for a target.
-  if (long && (source || !text?.includes(":")))
-    return [textAt(long, "type") ?? "volume", source, text, isTrue(textAt(long, "read_only"))]
-  const [first, second, options] = text?.split(/(?<!^[A-Za-z](?=:\\)):/) ?? []
-  return second
-    ? ["volume", first || undefined, second, hasReadOnly(options)]
-    : ["volume", undefined, first || undefined, false]
-}
-
 function healthTestOf(check: Tree | undefined): readonly string[] | undefined {
   const test = at(check, "test")
   if (!test || isTrue(textAt(check, "disable"))) return undefined
@@ -239,6 +210,4 @@ function dependenciesOf(service: Tree): ComposeService["dependsOn"] {
 }
 
 const integer = (text = ""): number | undefined => (/^\d+$/.test(text) ? Number(text) : undefined)
-const isTrue = (text = ""): boolean => /^(true|yes|y|on)$/i.test(text)
-const hasReadOnly = (options = ""): boolean => options.split(",").includes("ro")
 const unique = (texts: readonly string[]): readonly string[] => [...new Set(texts)]

@@ -1,10 +1,12 @@
+import { flat, load, type Merged } from "../../../config/compose/load.ts"
+import { linksOf } from "../../../config/compose/short-forms.ts"
+import { Mistake, type Origin, parseTrees } from "../../../config/compose/yaml-tree.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import type { Project } from "../project.ts"
-import { flat, load, type Merged } from "./load.ts"
+import { exampleOf } from "./examples.ts"
 import type { Compose, ComposeService, Value } from "./model.ts"
-import { linksOf, readService } from "./read-service.ts"
+import { readService } from "./read-service.ts"
 import type { Resolver } from "./resolve-with-compose.ts"
-import { Mistake, type Origin, parseTrees } from "./yaml-tree.ts"
 
 export { installedCompose, type Resolver } from "./resolve-with-compose.ts"
 
@@ -22,7 +24,7 @@ export function readCompose(
 ): Compose | { readonly problem: string } {
   try {
     // Only by loading the files can we know what Compose would open, and where each value comes from.
-    const loaded = load(project, files)
+    const loaded = load({ ...project, exampleOf: (path) => exampleOf(project, path) }, files)
     const own: Compose = { files, resolvedBy: "specification", ...normalize(project, loaded) }
     if (own.services.length === 0 && !own.otherKeys.includes("include"))
       return { problem: `${files[0]} has no services; add them below the key services` }

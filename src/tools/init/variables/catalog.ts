@@ -1,5 +1,5 @@
+import { noVariables, readEnvFile } from "../../../config/compose/env-files.ts"
 import { isReservedVariable } from "../../../core/releases/job-variables.ts"
-import { noVariables, readEnvFile } from "../compose/env-files.ts"
 import type { Plan } from "../plan.ts"
 import type { Project } from "../project.ts"
 import { isSource, isTest } from "../source.ts"

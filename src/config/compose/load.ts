@@ -1,6 +1,6 @@
 import { posix } from "node:path"
-import type { Project } from "../project.ts"
-import { noVariables, readCommitted, variablesIn } from "./env-files.ts"
+import { noVariables, readCommitted, type Sources, variablesIn } from "./env-files.ts"
+import type { Variables } from "./interpolate.ts"
 import { inLongForm, merge } from "./merge.ts"
 import { isRemote, leavesProject, pathIn } from "./paths.ts"
 import {
@@ -22,10 +22,12 @@ export type Merged = {
   readonly services: Map<string, Tree>
   readonly volumes: Set<string>
   readonly otherKeys: Set<string>
+  /** The top-level keys besides `services`. `include` has only an entry that leads outside the project. */
+  readonly sections: Map<string, Tree>
 }
 
 type Loader = {
-  readonly project: Project
+  readonly project: Sources
   readonly root: Origin
   readonly opened: string[]
   /** Whether Compose needs only the opened files, and its output loses nothing that interpolation needs. */
@@ -36,11 +38,16 @@ const maxOpened = 500
 const topLevel = /^(services|volumes|version|name|include|x-.*)$/
 const sections = /^(services|version|include|volumes|networks|secrets|configs|models|name)$/
 
-/** Follows the Compose specification for overriding files, `include` and `extends`. */
-export function load(project: Project, files: readonly string[]): Merged & Readonly<Loader> {
+/** Follows the Compose specification for overriding files, `include` and `extends`. `given` overrides `.env`. */
+export function load(
+  project: Sources,
+  files: readonly string[],
+  given: Variables = noVariables,
+): Merged & Readonly<Loader> {
   const [file = ""] = files
   const folder = posix.dirname(file)
-  const root = { file, folder, variables: variablesIn(project, [posix.join(folder, ".env")], noVariables) }
+  const envFiles = [posix.join(folder, ".env")]
+  const root = { file, folder, variables: variablesIn(project, envFiles, given), envFiles: [envFiles] }
   const loader: Loader = { project, root, opened: [], suitsCompose: true }
   return { ...mergeFiles(loader, files, root, []), ...loader }
 }
@@ -51,6 +58,11 @@ export const flat = (document: Tree): Merged => ({
   volumes: new Set(entriesOf(at(document, "volumes")).map(([name]) => name)),
   otherKeys: new Set(
     isVersion1(document) ? [] : [...mappingOf(document).keys()].filter((key) => !topLevel.test(key)),
+  ),
+  sections: new Map(
+    isVersion1(document)
+      ? []
+      : [...mappingOf(document)].filter(([key]) => !/^(services|include|x-.*)$/.test(key)),
   ),
 })
 
@@ -82,7 +94,8 @@ function included(loader: Loader, entry: Tree, parents: readonly string[]): Merg
   const paths = itemsOf(long ? at(long, "path") : entry)
   const files = paths.flatMap((path) => fileAt(loader, path) ?? [])
   const [file] = files
-  if (!file || files.length < paths.length) return { ...empty(), otherKeys: new Set(["include"]) }
+  if (!file || files.length < paths.length)
+    return { ...empty(), otherKeys: new Set(["include"]), sections: new Map([["include", entry]]) }
   if (files.some((one) => parents.includes(one)))
     wrong(entry, "that file includes this one; remove one of the includes")
   const [directory, envFiles] = [at(long, "project_directory"), itemsOf(at(long, "env_file")).map(pathIn)]
@@ -90,7 +103,12 @@ function included(loader: Loader, entry: Tree, parents: readonly string[]): Merg
   const folder = directory ? pathIn(directory) : posix.dirname(file)
   const sources = envFiles.length > 0 ? envFiles : [posix.join(folder, ".env")]
   const variables = variablesIn(loader.project, sources, entry.origin.variables)
-  return mergeFiles(loader, files, { file, folder, variables }, parents)
+  return mergeFiles(
+    loader,
+    files,
+    { file, folder, variables, envFiles: [...entry.origin.envFiles, sources] },
+    parents,
+  )
 }
 
 /** A service keeps its key `extends` if that refers to a file outside the project. */
@@ -157,10 +175,17 @@ function servicesIn(document: Tree): Map<string, Tree> {
   return new Map(services.map(([name, service]) => [name, inLongForm(service)]))
 }
 
-const empty = (): Merged => ({ services: new Map(), volumes: new Set(), otherKeys: new Set() })
+const empty = (): Merged => ({
+  services: new Map(),
+  volumes: new Set(),
+  otherKeys: new Set(),
+  sections: new Map(),
+})
 
 function add(all: Merged, more: Merged): void {
   for (const [name, service] of more.services) all.services.set(name, merge(all.services.get(name), service))
   for (const name of more.volumes) all.volumes.add(name)
   for (const key of more.otherKeys) all.otherKeys.add(key)
+  for (const [key, section] of more.sections)
+    all.sections.set(key, merge(all.sections.get(key), section, key))
 }

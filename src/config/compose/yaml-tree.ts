@@ -1,9 +1,14 @@
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseAllDocuments, type Scalar, visit } from "yaml"
-import { interpolate, type Variables } from "./interpolate.ts"
-import type { Value } from "./model.ts"
+import { interpolate, type Value, type Variables } from "./interpolate.ts"
 
 /** What the values of one file are resolved against, wherever a merge puts them. */
-export type Origin = { readonly file: string; readonly folder: string; readonly variables: Variables }
+export type Origin = {
+  readonly file: string
+  readonly folder: string
+  readonly variables: Variables
+  /** The files from which the variables come. An earlier list takes precedence, and within a list a later file. */
+  readonly envFiles: readonly (readonly string[])[]
+}
 
 export type Tree = {
   readonly origin: Origin
@@ -18,7 +23,7 @@ export type Tree = {
   | { readonly kind: "mapping"; readonly entries: ReadonlyMap<string, Tree> }
 )
 
-/** A mistake in a file. `readCompose` returns its message. */
+/** A mistake in a file. Its message names the place and the fix. */
 export class Mistake extends Error {}
 
 const maxValues = 50_000
@@ -122,11 +127,13 @@ function scalarText({ value, type, source = "" }: Scalar): string {
 }
 
 export function wrong(tree: Tree, fix: string): never {
+  throw new Mistake(describeMistake(tree, fix))
+}
+
+export function describeMistake(tree: Tree, fix: string): string {
   const value = tree.kind === "text" ? JSON.stringify(tree.text.slice(0, 80)) : `a ${tree.kind}`
   const place = `${tree.origin.file}, line ${tree.line}`
-  throw new Mistake(
-    `${place}: ${tree.field || "the file"} has ${tree.kind === "null" ? "no value" : value}; ${fix}`,
-  )
+  return `${place}: ${tree.field || "the file"} has ${tree.kind === "null" ? "no value" : value}; ${fix}`
 }
 
 export const isAbsent = (tree: Tree | undefined): boolean =>

@@ -16,3 +16,7 @@ export function resolvePath(folder: string, written: string): string {
   const isAbsolute = /^([/~]|\$\{|[A-Za-z]:)/.test(path)
   return posix.join(isAbsolute ? "" : folder, path).replace(/(?<=.)\/$/, "")
 }
+
+/** The folders above a path, the outermost first and without the root. */
+export const foldersAbove = (path: string): readonly string[] =>
+  [...path.matchAll(/(?!^)\//g)].map(({ index }) => path.slice(0, index))

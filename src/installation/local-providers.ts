@@ -21,7 +21,7 @@ import { engineFile } from "./folders.ts"
 import { serverNodes } from "./server-nodes.ts"
 
 /** Without `socket`, the engine is looked for when the first image needs it. */
-export type LocalOptions = Omit<ContainerOptions, "socket" | "artifacts" | "networkOf"> & {
+export type LocalOptions = Omit<ContainerOptions, "socket" | "artifacts" | "networkOf" | "isolation"> & {
   readonly socket?: string | undefined
   /** For builds without a Dockerfile; absent: that of an agent. */
   readonly sandbox?: Sandbox | undefined
@@ -71,7 +71,7 @@ export function localProviders(options: LocalOptions): LocalProviders {
     }),
     builder: {
       build: (spec, log, signal) =>
-        spec.dockerfile === undefined
+        spec.dockerfile === undefined && spec.images === undefined
           ? folderBuilder.build(spec, log, signal)
           : containers().then(
               ({ builder }) => builder.build(spec, log, signal),

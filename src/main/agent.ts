@@ -240,9 +240,9 @@ async function providersFor(
 /** For servers that cannot run an image as its Dockerfile says. */
 const withoutDockerfiles = (builder: Builder, compute: "kubernetes" | "aws" | "script"): Builder => ({
   build: async (spec, log, signal) =>
-    spec.dockerfile === undefined
+    spec.dockerfile === undefined && spec.images === undefined
       ? builder.build(spec, log, signal)
-      : { kind: "failed", because: dockerfileUnsupported(compute) },
+      : { kind: "failed", because: dockerfileUnsupported(compute, spec.images !== undefined) },
 })
 
 const replicaIn = (dir: string, { supervise = true }: AgentOptions, pod?: AgentPod): RunAgent["routing"] => ({

@@ -15,6 +15,8 @@ export type RunningInstance = {
   readonly id: InstanceId
   readonly state: "running" | "ended"
   readonly address: string | undefined
+  /** Why a group that is starting has no address yet. */
+  readonly waitingFor?: string | undefined
   readonly startedAt: Instant
   readonly exit: Exit | undefined
   /** Resident bytes, in which shared pages count once; undefined when it cannot be read. */
@@ -66,7 +68,7 @@ export type Layer = {
   readonly data: readonly LayerData[]
 }
 
-/** The HEALTHCHECK of an instance's image. `run` resolves with the problem, and rejects if it cannot be run. */
+/** The HEALTHCHECK of an instance's image, or the health of a group's containers. `run` resolves with the problem, and rejects if it cannot be run. */
 export type HealthCommand = {
   readonly every: Duration
   readonly retries: number
@@ -113,6 +115,8 @@ export interface Compute {
   /** The configuration that `start` handed over, where the provider can read it back. */
   configurationOf?(id: InstanceId): Promise<ConfigurationPayload | undefined>
   healthCommand?(id: InstanceId): Promise<HealthCommand | undefined>
+  /** The container of a group that has ended it, or that is not healthy. */
+  containerAtFault?(id: InstanceId): string | undefined
   /** Where a running instance listens, if the provider can see that. */
   listeners?(id: InstanceId): Promise<InstanceSockets | undefined>
   /** Reads the private layer of a running or ended instance; undefined if it has none. */

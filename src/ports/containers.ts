@@ -138,6 +138,8 @@ export type ImageSpec = {
   /** Absent for a base image, which belongs to no commit. */
   readonly commit: CommitId | undefined
   readonly origin?: Origin | undefined
+  /** It gets no labels of its commit, so a build from the cache gives the same image again. */
+  readonly isUnlabelled?: boolean | undefined
   readonly network: "none" | "allowed"
   readonly priority?: JobPriority | undefined
   /** The login for a base image's repository, which is given with its host. */
@@ -234,6 +236,12 @@ export interface Containers {
   /** Starts a command in a running container, as its user. */
   exec(id: string, command: readonly string[]): Promise<RunningExec>
   build(spec: ImageSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Digest>
+  /** Keeps the image that a name means, and returns its digest. It is pulled if it is missing, or if `fresh` is set. */
+  adopt(
+    reference: string,
+    options: Pick<ImageSpec, "fresh" | "loginFor">,
+    signal: AbortSignal,
+  ): Promise<Digest>
   /** The image that a name in a Dockerfile means on this server now; undefined when there is none. */
   meaning(reference: string, signal: AbortSignal): Promise<Digest | undefined>
   /** An image with all its layers, as the engine's tar. Throws when the image is missing. */
@@ -269,5 +277,15 @@ export interface Containers {
 /** The part of an engine that concerns images: all that an agent needs whose instances are pods. */
 export type Images = Pick<
   Containers,
-  "version" | "image" | "build" | "meaning" | "save" | "load" | "push" | "take" | "pull" | "removeImage"
+  | "version"
+  | "image"
+  | "build"
+  | "adopt"
+  | "meaning"
+  | "save"
+  | "load"
+  | "push"
+  | "take"
+  | "pull"
+  | "removeImage"
 >

@@ -29,6 +29,8 @@ export interface Provenances {
   forget(image: Digest): Promise<void>
   /** The images that were built from a tree. */
   from(tree: Digest): Promise<readonly Digest[]>
+  /** Whether an image is part of a known release of Compose files, other than `except`. */
+  isPart(image: Digest, except?: Digest): Promise<boolean>
   /** Parses another server's provenance; throws, with the reason, when it is invalid. */
   read(serialized: string): Provenance
 }

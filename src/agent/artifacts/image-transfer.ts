@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { pipeline } from "node:stream/promises"
 import type { Digest } from "../../core/model/ids.ts"
 import { errorText } from "../../lib/error-text.ts"
+import { groupDigest, imagesOf } from "../../lib/group-digest.ts"
 import { type ArtifactTransfer, NotFetched } from "../../ports/artifacts.ts"
 import type { Images } from "../../ports/containers.ts"
 import type { Provenance, Provenances } from "../../ports/provenance.ts"
@@ -40,20 +41,26 @@ export function imageTransfer(parts: ImageTransferParts): ImageTransfer {
     const registry = await parts.registry?.publish(origin, signal).catch(() => undefined)
     return registry ? { ...origin, registry } : origin
   }
-  const has = async (digest: Digest): Promise<boolean> =>
-    (await provenances.of(digest)) !== undefined &&
-    (await containers.image(digest, AbortSignal.timeout(30_000))) !== undefined
+  const has = async (digest: Digest): Promise<boolean> => {
+    const origin = await provenances.of(digest)
+    const signal = AbortSignal.timeout(30_000)
+    return (
+      origin !== undefined &&
+      (await Promise.all(imagesOf(origin).map((one) => containers.image(one, signal)))).every(Boolean)
+    )
+  }
   const addReceived = async (digest: Digest, coming: string): Promise<void> => {
     const origin = await readOrigin(provenances, coming, digest)
-    const file = join(coming, "image.tar")
-    const isLean = !existsSync(file)
+    const archives = archivesOf(origin, coming)
+    const isLean = !origin.parts && !archives.every(({ file }) => existsSync(file))
     if (isLean) await fetched(parts.registry, origin)
-    else await checked(file, origin)
+    else for (const archive of archives) await checked(archive, origin)
     const hasTree = !isLean || existsSync(join(coming, "tree"))
     const tree = hasTree ? (await artifacts.add(join(coming, "tree"))).digest : origin.tree
     if (tree !== origin.tree)
       throw new Error(`the tree of ${digest} should be ${origin.tree}, but ${tree} was received`)
-    if (!isLean) await containers.load(digest, createReadStream(file), AbortSignal.timeout(timeoutMs))
+    for (const { image, file } of isLean ? [] : archives)
+      await containers.load(image, createReadStream(file), AbortSignal.timeout(timeoutMs))
     // Comes last, for it allows the image to run here.
     await provenances.remember(origin)
   }
@@ -65,11 +72,11 @@ export function imageTransfer(parts: ImageTransferParts): ImageTransfer {
       if (!reported)
         throw new Error(`there is no image ${digest} on this server; push a commit to build a new release`)
       const signal = AbortSignal.timeout(timeoutMs)
-      const origin = lean ? await published(reported, signal) : reported
+      const origin = lean && !reported.parts ? await published(reported, signal) : reported
       const leaving = await folder()
       try {
-        if (!lean || !origin.registry)
-          await pipeline(await containers.save(digest, signal), createWriteStream(join(leaving, "image.tar")))
+        for (const { image, file } of lean && origin.registry ? [] : archivesOf(origin, leaving))
+          await pipeline(await containers.save(image, signal), createWriteStream(file))
         // An agent that moved to another node still knows its images, but no longer has their source trees.
         if (!lean || !origin.registry || (await artifacts.addedAt(origin.tree)) !== undefined)
           await artifacts.copy(origin.tree, join(leaving, "tree"))
@@ -98,14 +105,18 @@ export function imageTransfer(parts: ImageTransferParts): ImageTransfer {
       const at = await artifacts.addedAt(origin.tree)
       if (at !== undefined && at >= addedBefore) return undefined
       const signal = AbortSignal.timeout(60_000)
-      const image = await containers.image(digest, signal)
-      if (!(await containers.removeImage(digest, signal))) return undefined
+      let freed = 0
+      for (const one of imagesOf(origin)) {
+        if (await provenances.isPart(one, digest)) continue
+        const image = await containers.image(one, signal)
+        if (!(await containers.removeImage(one, signal))) return undefined
+        // An image that others tagged too stays.
+        if (!(await containers.image(one, signal))) freed += image?.bytes ?? 0
+      }
       await provenances.forget(digest)
       const others = await provenances.from(origin.tree)
       const tree = others.length > 0 ? undefined : await artifacts.remove(origin.tree, addedBefore)
-      // An image that others tagged too stays.
-      const stays = await containers.image(digest, signal)
-      return (stays ? 0 : (image?.bytes ?? 0)) + (tree ?? 0)
+      return freed + (tree ?? 0)
     },
   }
 }
@@ -117,10 +128,18 @@ export async function holdsImage(folder: string, digest: Digest): Promise<boolea
   return found?.isFile() === true && found.size < 1024 ** 2 && (await readFile(file, "utf8")).includes(digest)
 }
 
-/** Throws unless the tar contains exactly the image of this origin. */
-async function checked(file: string, { image, commit }: Provenance): Promise<void> {
+type Archive = { readonly image: Digest; readonly file: string }
+
+const archivesOf = (origin: Provenance, folder: string): readonly Archive[] =>
+  imagesOf(origin).map((image) => ({
+    image,
+    file: join(folder, origin.parts ? `${image.slice("sha256:".length)}.tar` : "image.tar"),
+  }))
+
+/** Throws unless the tar contains exactly the image of this origin. Releases share parts, so those have no commit. */
+async function checked({ image, file }: Archive, { commit, parts }: Provenance): Promise<void> {
   const found = (await verifyImageArchive(file, image))["org.opencontainers.image.revision"]
-  if (found !== commit)
+  if (!parts && found !== commit)
     throw new Error(
       `${image} is labelled with commit ${found ?? "none"}, but its provenance records commit ${commit}`,
     )
@@ -137,6 +156,8 @@ async function readOrigin(provenances: Provenances, coming: string, digest: Dige
   const reported = await readFile(join(coming, "origin.json"), "utf8").catch(() => undefined)
   if (reported === undefined) throw new Error(`rejected ${digest}: it was received without its origin.json`)
   const origin = provenances.read(reported)
+  if (origin.parts && groupDigest(origin) !== digest)
+    throw new Error(`rejected ${digest}: its images and its tree have the digest ${groupDigest(origin)}`)
   if (origin.image !== digest)
     throw new Error(`rejected ${digest}: it was received with the provenance of ${origin.image}`)
   return origin

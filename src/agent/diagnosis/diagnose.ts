@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from "node:util"
+import { splitLine } from "../../core/model/compose/logs.ts"
 
 /** A common reason why an application does not start, as far as its own output names it. */
 export type Cause =
@@ -70,7 +71,7 @@ export const causesIn = (log: string): readonly Diagnosis[] => linesOf(log).flat
 const linesOf = (log: string): readonly string[] =>
   log
     .split(/[\r\n]/)
-    .map((line) => stripVTControlCharacters(line.slice(0, maxLineLength)))
+    .map((line) => stripVTControlCharacters(splitLine(line.slice(0, maxLineLength)).text))
     .filter((line) => line.trim() !== "")
 
 function explained(line: string): readonly Diagnosis[] {

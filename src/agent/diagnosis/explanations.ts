@@ -1,3 +1,4 @@
+import { linesOfContainer } from "../../core/model/compose/logs.ts"
 import type { InstanceIntervention } from "../../core/model/interventions.ts"
 import type { Exit } from "../../core/state/events.ts"
 import type { AgentInstance } from "../../ports/agent.ts"
@@ -21,7 +22,7 @@ export type Explained = Pick<RunningInstance, "id" | "state" | "exit"> &
 type Parts = {
   readonly dir: string
   readonly secrets: Pick<InstanceSecrets, "maskOf">
-  readonly compute: Pick<Compute, "listeners">
+  readonly compute: Pick<Compute, "listeners" | "containerAtFault">
   readonly clock: Clock
 }
 
@@ -134,19 +135,23 @@ export class Explanations {
   }
 
   async #explain(
-    { id, app, isImage, hasPrivateLayer, exit }: Explained,
+    { id, app, isImage, isGroup, hasPrivateLayer, exit }: Explained,
     health: InstanceHealth,
   ): Promise<Explanation | undefined> {
     if (health === "ended" && !isFailure(exit)) return undefined
     const sockets = health === "unhealthy" ? await this.#parts.compute.listeners?.(id) : undefined
     const misplaced = sockets && listeningProblem(sockets, isImage)
     if (misplaced) return { text: misplaced, hasRemedy: true }
-    const found = diagnosesIn[health](await this.#logOf(id)).filter((one) => one !== undefined)
+    const container = health === "healthy" ? undefined : this.#parts.compute.containerAtFault?.(id)
+    const log = await this.#logOf(id)
+    const found = diagnosesIn[health](container ? linesOfContainer(log, container) : log).filter(
+      (one) => one !== undefined,
+    )
     const writes = found.filter(({ cause }) => cause?.kind === "read-only")
     const diagnosis = writes[0] ?? found[0]
     if (!diagnosis) return undefined
     const { cause } = diagnosis
-    const subject = { app, isImage, hasPrivateLayer }
+    const subject = { app, isImage, isGroup, hasPrivateLayer }
     return {
       text: explanationOf(diagnosis, subject),
       hasRemedy: cause !== undefined,

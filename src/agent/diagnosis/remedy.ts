@@ -10,6 +10,8 @@ export type Subject = {
   readonly app: string
   /** It is built from its own Dockerfile. */
   readonly isImage?: boolean | undefined
+  /** It runs from Compose files. */
+  readonly isGroup?: boolean | undefined
   readonly hasPrivateLayer?: boolean | undefined
   /** The log is that of its build. */
   readonly isBuild?: boolean | undefined
@@ -18,6 +20,7 @@ export type Subject = {
 export const subjectOf = (app: string, run: RunPolicy | undefined): Subject => ({
   app,
   isImage: run?.fromDockerfile,
+  ...(run?.compose && { isGroup: true }),
   hasPrivateLayer: run?.privateLayer,
 })
 
@@ -29,7 +32,10 @@ export const explanationOf = ({ line, cause }: Diagnosis, subject: Subject): str
 const hasRemedy = ({ kind }: Cause, { isBuild, isImage }: Subject): boolean =>
   !isBuild || (!isImage && kind !== "read-only")
 
-export function remedyFor(cause: Cause, { app, isImage, hasPrivateLayer }: Subject): string {
+export function remedyFor(cause: Cause, subject: Subject): string {
+  const { app, isImage, isGroup, hasPrivateLayer } = subject
+  const ofGroup = isGroup ? groupRemedy(cause, app) : undefined
+  if (ofGroup) return ofGroup
   switch (cause.kind) {
     case "read-only":
       return isImage ? imageWriteRemedy(cause, hasPrivateLayer) : readOnlyRemedy(cause)
@@ -67,6 +73,22 @@ export function remedyFor(cause: Cause, { app, isImage, hasPrivateLayer }: Subje
     default:
       return unreachable(cause)
   }
+}
+
+/** For the causes whose usual remedy names a key that the Compose file replaces. */
+function groupRemedy(cause: Cause, app: string): string | undefined {
+  if (cause.kind === "missing-variable")
+    return `${cause.name} is not set. Pass it in the Compose file's environment or env_file, and set it with: ${setVariableCommand(app, cause.name)}`
+  const remedies: Partial<Record<Cause["kind"], string>> = {
+    "read-only":
+      "Remove :ro or read_only from the Compose file, or give the folder to the image's user in the Dockerfile",
+    "unknown-option": "Correct the command in the Compose file",
+    "port-unavailable": "Two programs in one container use the same port; correct its command",
+    "missing-file": "Commit the file, or add it to the image",
+    "out-of-memory":
+      "Raise mem_limit in the Compose file and the runtime's own heap limit, or reduce the application's memory use",
+  }
+  return remedies[cause.kind]
 }
 
 const setVariableCommand = (app: string, name: string): string =>

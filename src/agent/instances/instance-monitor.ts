@@ -162,7 +162,12 @@ export class InstanceMonitor {
     const spec = state.spec(instance.id)?.spec
     if (instance.state === "ended" || !spec) return this.#ended(instance)
     // On a virtual machine that boots first, the address is known only after the start.
-    if (instance.address === undefined) return { state: "starting", exit: undefined, probe: undefined }
+    if (instance.address === undefined)
+      return {
+        state: "starting",
+        exit: undefined,
+        ...this.#explanations.ofProbe(instance.id, instance.waitingFor),
+      }
     const probe =
       this.#probes.get(instance.id) ??
       new Probe(
@@ -177,7 +182,7 @@ export class InstanceMonitor {
     const { ready, everReady, failure, isUnresponsive } = probe.health
     const isWarmingUp =
       spec.run.health.runs && this.#context.clock.now() < instance.startedAt + workerStartUpMs
-    if (everReady && !isWarmingUp && spec.run.privateLayer && !spec.run.isDisposable)
+    if (everReady && !isWarmingUp && (spec.run.privateLayer || spec.run.compose) && !spec.run.isDisposable)
       compute.startedUp?.(instance.id)
     return {
       state: ready ? "ready" : everReady ? "unready" : "starting",

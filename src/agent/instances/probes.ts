@@ -5,7 +5,7 @@ import type { Clock } from "../../ports/clock.ts"
 import { type ImageHealthParts, imageHealth } from "./image-health.ts"
 import { probeTimeout } from "./probe-timeout.ts"
 
-type Checked = Pick<RunPolicy, "health" | "protocol">
+type Checked = Pick<RunPolicy, "health" | "protocol" | "compose">
 
 export type Health = {
   readonly ready: boolean
@@ -33,8 +33,13 @@ export class Probe {
   ) {
     const request = (failsFrom?: number): Promise<string | undefined> =>
       this.#request(address, run, failsFrom)
+    const ofGroup = async (): Promise<string | undefined> =>
+      // A failure of the container engine says nothing about the instance.
+      (await command()
+        .then((own) => own?.run())
+        .catch(() => undefined)) ?? request(run.health.fromImage && 500)
     const check = run.health.fromImage ? imageHealth({ command, request, clock }) : request
-    void this.#run(check, run.health, clock, changed)
+    void this.#run(run.compose ? ofGroup : check, run.health, clock, changed)
   }
 
   stop(): void {

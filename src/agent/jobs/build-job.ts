@@ -3,7 +3,8 @@ import { existsSync } from "node:fs"
 import { mkdir, realpath } from "node:fs/promises"
 import { join } from "node:path"
 import type { AppName } from "../../core/model/ids.ts"
-import type { JobSpec, JobVariables } from "../../core/state/effects.ts"
+import { plainValues } from "../../core/state/configuration-payload.ts"
+import type { JobOfKind, JobSpec } from "../../core/state/effects.ts"
 import type { JobOutcome } from "../../core/state/input.ts"
 import { type Checkout, readCommitHeader } from "../../lib/commit-header.ts"
 import { errorText } from "../../lib/error-text.ts"
@@ -62,7 +63,7 @@ export async function runBuild(
   const note = (text: string) => log.write(Buffer.from(`immunity: ${text}\n`))
   const { variables = {}, secrets = {} } = variablesOf(spec)
   // An image brings its own runtime.
-  const isImage = spec.dockerfile !== undefined
+  const isImage = spec.dockerfile !== undefined || spec.images !== undefined
   const runtime =
     isImage && spec.command === undefined
       ? undefined
@@ -106,6 +107,7 @@ export async function runBuild(
     output: spec.output,
     dockerfile: spec.dockerfile,
     target: spec.target,
+    images: spec.images,
     fresh: spec.fresh,
     cacheSince: spec.cacheSince,
     network: spec.network,
@@ -136,8 +138,9 @@ export async function runBuild(
   return { kind: "failed", because: `${because}${offline(spec, because)}${unfetched(managers, because)}` }
 }
 
-function variablesOf({ env, configuration, secrets = [] }: JobVariables): BuildVariables {
-  const all = Object.entries({ ...env, ...configVariables(configuration) })
+function variablesOf({ env, configuration, secrets = [], images }: JobOfKind<"build">): BuildVariables {
+  // A Compose file only refers to its values, so they need not be valid variables.
+  const all = Object.entries({ ...env, ...(images ? plainValues : configVariables)(configuration) })
   return {
     variables: Object.fromEntries(all.filter(([key]) => !secrets.includes(key))),
     secrets: Object.fromEntries(all.filter(([key]) => secrets.includes(key))),

@@ -1,4 +1,4 @@
-import { createHash, type KeyObject, randomBytes } from "node:crypto"
+import { createHash, generateKeyPairSync, type KeyObject, randomBytes } from "node:crypto"
 
 /** The content of a certificate. Times are milliseconds since the epoch; keys are on the curve P-256. */
 export type CertificateSpec = {
@@ -9,6 +9,20 @@ export type CertificateSpec = {
   readonly issuer: { readonly name: string; readonly publicKey: KeyObject; readonly privateKey: KeyObject }
   /** The DNS names of the owner; absent for an authority, which only signs others. */
   readonly names?: readonly string[]
+}
+
+/** A key and a certificate for a connection whose peer needs no proof. It lasts so long that no server tries to renew it. */
+export async function selfSigned(
+  names: readonly string[] = ["localhost"],
+): Promise<{ readonly key: string; readonly cert: string }> {
+  const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" })
+  const [subject, now] = [names[0] ?? "localhost", Date.now()]
+  const issuer = { name: subject, publicKey, privateKey }
+  const validity = { notBefore: now - 60_000, notAfter: now + 3_650 * 86_400_000 }
+  return {
+    cert: await issueCertificate({ subject, publicKey, issuer, names, ...validity }),
+    key: String(privateKey.export({ type: "pkcs8", format: "pem" })),
+  }
 }
 
 /** Signs an X.509 v3 certificate (RFC 5280) and returns it as PEM. */

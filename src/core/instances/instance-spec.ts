@@ -1,3 +1,4 @@
+import type { ComposeRun } from "../model/compose/model.ts"
 import type { RegionName } from "../model/ids.ts"
 import { nodeVariable } from "../model/node-variable.ts"
 import type { HealthPolicy, Policy, RunPolicy } from "../model/policy.ts"
@@ -75,7 +76,7 @@ export function runPolicyOf(policy: Policy, type: string): RunPolicy {
   const process = processOf(policy, type)
   return process
     ? {
-        ...run,
+        ...runIn(run, process.service, { isWorker: true }),
         start: process.start,
         health: healthyWhileRunning,
         memory: process.memory ?? run.memory,
@@ -83,3 +84,11 @@ export function runPolicyOf(policy: Policy, type: string): RunPolicy {
       }
     : run
 }
+
+/** Chooses the container of a group in which `start` runs. */
+export const runIn = (
+  run: RunPolicy,
+  service: string | undefined,
+  more: Pick<ComposeRun, "isWorker"> = {},
+): RunPolicy =>
+  run.compose ? { ...run, compose: { ...run.compose, main: service ?? run.compose.main, ...more } } : run

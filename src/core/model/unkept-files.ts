@@ -7,6 +7,8 @@ export type LayerData = { readonly path: string; readonly isFile: boolean; reado
 export type UnkeptFiles = {
   readonly app: AppName
   readonly instance: InstanceId
+  /** The container, if the instance is a group. */
+  readonly service?: string | undefined
   /** `isUnlinked`: `run.data` lists the file, but the application has replaced its link. */
   readonly paths: readonly (Pick<LayerData, "path" | "isFile"> & { readonly isUnlinked?: true })[]
   /** Present once the instance is removed. `folder` is on its server; `problem` says why the copy is incomplete. */

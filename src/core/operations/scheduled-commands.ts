@@ -1,4 +1,4 @@
-import { instanceSpec } from "../instances/instance-spec.ts"
+import { instanceSpec, runIn } from "../instances/instance-spec.ts"
 import { isLeft } from "../instances/servers.ts"
 import { isLeaving } from "../instances/traffic.ts"
 import { latestDue, nextDue } from "../model/cron.ts"
@@ -124,7 +124,7 @@ export function scheduleEffects(app: Application, reports: TaskReports, now: Ins
       release,
       region,
       { id, server },
-      { ...run, start: policy.start, memory: policy.memory ?? run.memory },
+      { ...runIn(run, policy.service), start: policy.start, memory: policy.memory ?? run.memory },
     )
     return [{ kind: "run-job", job: { kind: "task", id, server, timeout: policy.timeout, instance, series } }]
   })

@@ -15,9 +15,12 @@ export function payloadFor(
   { region, release, configuration }: InstanceSpec,
 ): ConfigurationPayload | undefined {
   if (!configuration) return undefined
-  const { version } = configuration
-  const values = Object.entries(configuration.values).flatMap(([key, value]) =>
-    "plain" in value ? [[key, value.plain] as const] : [],
-  )
-  return { app, region, release, version, values: Object.fromEntries(values) }
+  return { app, region, release, version: configuration.version, values: plainValues(configuration) }
 }
+
+export const plainValues = (configuration: InstanceSpec["configuration"]): ConfigurationPayload["values"] =>
+  Object.fromEntries(
+    Object.entries(configuration?.values ?? {}).flatMap(([key, value]) =>
+      "plain" in value ? [[key, value.plain]] : [],
+    ),
+  )

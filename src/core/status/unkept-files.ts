@@ -38,20 +38,22 @@ export function unkeptFilesCondition(reports: readonly Report[]): ConditionOf<"f
 }
 
 function keysToAdd(reports: readonly Report[], mayBeDone: boolean): readonly string[] {
-  const paths = reports.flatMap((report) => report.paths)
+  const service = reports[0]?.service
+  const paths = reports.flatMap((report) => (report.service === service ? report.paths : []))
+  const key = service === undefined ? "run" : `compose.services.${service}`
   const unlinked = paths.filter(({ isUnlinked }) => isUnlinked).map(({ path }) => printable(path))
   const entries = new Set(paths.filter(({ isUnlinked }) => !isUnlinked).map(entryFor))
   const keep = mayBeDone ? "To keep them in future, immunity.yaml needs" : "To keep it, add to immunity.yaml"
   return [
     ...(entries.size > 0
       ? [
-          `${keep}: run: { data: [${[...entries].slice(0, maxNamed).join(", ")}] }`,
-          "If it is not needed, list its folder in run.writable instead",
+          `${keep}: ${key}: { data: [${[...entries].slice(0, maxNamed).join(", ")}] }`,
+          `If it is not needed, list its folder in ${key}.writable instead`,
         ]
       : []),
     ...(unlinked.length > 0
       ? [
-          `The application replaces ${some(unlinked)} with a new file, which run.data cannot keep; make it use a folder of its own, and list that folder`,
+          `The application replaces ${some(unlinked)} with a new file, which ${key}.data cannot keep; make it use a folder of its own, and list that folder`,
         ]
       : []),
   ]

@@ -58,10 +58,13 @@ export async function startRelease(
     ["prepare", release, `the release or seed command of ${name}`],
     ["migrate", release.migratedBy, "the new release command"],
   ] as const) {
-    if (!owner?.prepare.length) continue
-    const script = owner.prepare.map((command) => `(\n${command}\n)`).join(" && ")
-    const because = await runner.task(launchOf(id, owner, script), { timeout: prepareTimeoutMs })
-    if (because !== undefined) throw await failure(id, `${commands} ${because}`)
+    for (const [at, script] of owner ? scriptsOf(owner).entries() : []) {
+      const task = at === 0 ? id : `${id}-${at}`
+      const because = await runner.task(launchOf(task, owner ?? release, script), {
+        timeout: prepareTimeoutMs,
+      })
+      if (because !== undefined) throw await failure(task, `${commands} ${because}`)
+    }
   }
   const home = join(dir, "data", "explore", "explore")
   await setGeneratedBridges(throwaway, home, release.migratedBy?.bridges ?? [], signal)
@@ -77,6 +80,10 @@ export async function startRelease(
   const { location } = (await get(address, "/", headers)).headers
   return { address, url: protocol === "http:" && String(location).startsWith(secure) ? secure : url }
 }
+
+/** The commands of a group are separate tasks, because an empty one starts the group, and its image may have no shell. */
+const scriptsOf = ({ prepare, run }: ExploredRelease): readonly string[] =>
+  run.compose || prepare.length === 0 ? prepare : [prepare.map((command) => `(\n${command}\n)`).join(" && ")]
 
 /** The declared services that `startRelease` needs. */
 export function servicesOf({

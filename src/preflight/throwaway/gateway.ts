@@ -43,18 +43,20 @@ export function splice(one: Socket, other: Socket): void {
 /**
  * Forwards the addresses of services to their sockets, and records each attempt, also for a service that does
  * not run. A client of the socket `entrance` sends a port as two bytes, and is connected to it at `instanceHost`.
- * For port 0, it gets the number of connections that have found nothing, as text.
+ * For port 0, it gets the number of connections that have found nothing, as text. `ownRoutes` replace those
+ * of the settings.
  */
 export async function runGateway(
   entrance: string,
   instanceHost: string,
   instancePort?: number,
+  ownRoutes?: readonly Route[],
 ): Promise<void> {
   const { routes, tls } = JSON.parse(
     readFileSync(`${sharedInside}/${settingsFile}`, "utf8"),
   ) as GatewaySettings
   let [unserved, ownFailures] = [0, 0]
-  for (const [at, candidates] of Map.groupBy(routes, (route) => route.at)) {
+  for (const [at, candidates] of Map.groupBy(ownRoutes ?? routes, (route) => route.at)) {
     const forward = async (client: Socket): Promise<void> => {
       const address = client.localAddress?.replace("::ffff:", "") ?? "a Unix socket"
       const route = candidates.find(({ host = address }) => host === address)

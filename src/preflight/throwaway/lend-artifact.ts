@@ -25,8 +25,19 @@ export async function lendArtifact(
   const provenance = await provenancesIn(join(from, "images")).of(digest)
   if (provenance) {
     await provenancesIn(join(to, "images")).remember(provenance)
+    // The containers of a group mount files of its commit.
+    if (provenance.parts) await lendTree(provenance.tree, from, to)
     return { isImage: true, readable: [] }
   }
+  const tree = await lendTree(digest, from, to)
+  // An agent without root fetches Nodes into its own folder.
+  const nodes = globSync(join(await realpath(nodesIn), ".node.v*"))
+  for (const node of nodes)
+    if (!existsSync(join(to, basename(node)))) await symlink(node, join(to, basename(node)))
+  return { isImage: false, readable: [tree, ...nodes] }
+}
+
+async function lendTree(digest: Digest, from: string, to: string): Promise<string> {
   const tree = await realpath(await artifactFolder(join(from, "artifacts")).at(digest))
   const link = join(to, "artifacts", basename(tree))
   if (!existsSync(link)) {
@@ -34,9 +45,5 @@ export async function lendArtifact(
     await symlink(tree, link)
     await copyFile(`${tree}.json`, `${link}.json`)
   }
-  // An agent without root fetches Nodes into its own folder.
-  const nodes = globSync(join(await realpath(nodesIn), ".node.v*"))
-  for (const node of nodes)
-    if (!existsSync(join(to, basename(node)))) await symlink(node, join(to, basename(node)))
-  return { isImage: false, readable: [tree, ...nodes] }
+  return tree
 }

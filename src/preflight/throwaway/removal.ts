@@ -4,6 +4,8 @@ import { setTimeout } from "node:timers/promises"
 import type { Digest } from "../../core/model/ids.ts"
 import { engineFile, keyIn } from "../../installation/folders.ts"
 import { discard } from "../../lib/file-trees.ts"
+import { imagesOf } from "../../lib/group-digest.ts"
+import type { Provenance } from "../../ports/provenance.ts"
 import { withOwnNode } from "../../providers/containers/own-node.ts"
 
 const maxAttempts = 50
@@ -14,7 +16,9 @@ const loadContainers = () => import("../../providers/containers/index.ts")
 
 function imagesIn(dir: string): readonly Digest[] {
   const names = existsSync(join(dir, "images")) ? readdirSync(join(dir, "images")) : []
-  return names.flatMap((name) => /^\w{64}(?=\.json$)/.exec(name) ?? []).map((id) => `sha256:${id}` as Digest)
+  return names
+    .filter((name) => /^\w{64}\.json$/.test(name))
+    .flatMap((name) => imagesOf(JSON.parse(readFileSync(join(dir, "images", name), "utf8")) as Provenance))
 }
 
 const engineOf = (dir: string): string | undefined =>
@@ -26,8 +30,12 @@ export async function removeEnvironment(dir: string): Promise<void> {
   const sidecars =
     socket === undefined ? undefined : new (await loadContainers()).Sidecars(socket, keyIn(dir))
   await sidecars?.removeAllContainers()
+  if (socket !== undefined && existsSync(join(dir, "groups")))
+    await (await loadContainers())
+      .groupEngine(socket, keyIn(dir))
+      .remove(undefined, AbortSignal.timeout(120_000))
   const [image] = imagesIn(dir)
-  for (const name of ["environment", "run", "logs", "data", "handed", "containers"])
+  for (const name of ["environment", "groups", "run", "logs", "data", "handed", "containers"])
     await discard(join(dir, name)).catch(async (error: unknown) => {
       if (!sidecars || image === undefined) throw error
       // The files of a container belong to its user, so only a container can remove them.

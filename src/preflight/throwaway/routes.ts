@@ -18,12 +18,15 @@ export const routesTo = (declared: readonly PlacedService[], isImage: boolean): 
     const target = { service: folder, socket: `${sharedInside}/${folder}/${declaredSocket}` }
     return [{ ...target, at: port }, ...(isImage ? [{ ...target, at: definition.port, host }] : [])]
   }),
-  ...engineNames.flatMap((service) => {
+  ...engineRoutes(isImage),
+]
+
+export const engineRoutes = (isImage: boolean): readonly Route[] =>
+  engineNames.flatMap((service) => {
     const { port, usualSockets = [], socket, tlsRequest } = engines[service]
     const target = { service, socket: `${sharedInside}/${service}/${socket}`, tlsRequest }
     return [port, ...(isImage ? [] : usualSockets)].map((at) => ({ ...target, at }))
-  }),
-]
+  })
 
 const attemptsIn = (shared: string): readonly string[] => [
   ...new Set(readFileSync(join(shared, connectionsFile), "utf8").split("\n")),

@@ -1,11 +1,11 @@
 import { execFile } from "node:child_process"
-import { generateKeyPairSync, randomUUID } from "node:crypto"
+import { randomUUID } from "node:crypto"
 import { existsSync, lstatSync, realpathSync } from "node:fs"
 import { chmod, mkdir, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { artifactFolder } from "../../agent/artifacts/artifacts.ts"
-import { issueCertificate } from "../../agent/trust/certificate.ts"
+import { selfSigned } from "../../agent/trust/certificate.ts"
 import { describeService, type ServicePolicy } from "../../core/model/services.ts"
 import { type EngineName, engines } from "../../data/engines/index.ts"
 import { nobody } from "../../data/services/containers.ts"
@@ -37,6 +37,7 @@ import {
   settingsFile,
   sharedInside,
 } from "./gateway.ts"
+import { GroupIsolation } from "./groups.ts"
 import { findNamespaces, isolated, type Namespaces } from "./namespaces.ts"
 import { layersOf, programFolders } from "./program-folders.ts"
 import { removeEnvironment } from "./removal.ts"
@@ -162,17 +163,6 @@ async function createSharedFolder({
   return shared
 }
 
-export async function selfSigned(): Promise<NonNullable<GatewaySettings["tls"]>> {
-  const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" })
-  const [subject, now] = ["localhost", Date.now()]
-  const issuer = { name: subject, publicKey, privateKey }
-  const validity = { notBefore: now - 60_000, notAfter: now + 86_400_000 }
-  return {
-    cert: await issueCertificate({ subject, publicKey, issuer, names: [subject], ...validity }),
-    key: String(privateKey.export({ type: "pkcs8", format: "pem" })),
-  }
-}
-
 class Environment {
   readonly #options: ThrowawayOptions
   readonly #shared: string
@@ -182,6 +172,7 @@ class Environment {
   /** The sockets of the gateways behind which instances run. */
   readonly #gateways: string[] = []
   #supervisor: Supervisor | undefined
+  #isolation: GroupIsolation | undefined
 
   constructor(options: ThrowawayOptions, shared: string, cleanup: AsyncDisposableStack) {
     this.#options = options
@@ -318,10 +309,26 @@ class Environment {
       return network
     }
     const artifacts = artifactFolder(join(dir, "artifacts"))
-    const { compute } = await containerProviders({ dir, artifacts, path: toolPath(), socket, networkOf })
+    const isolation = new GroupIsolation(
+      { ...this.#place, shared: this.#shared },
+      declared,
+      this.#options.services.length > 0,
+    )
+    this.#isolation = isolation
+    const { compute } = await containerProviders({
+      dir,
+      artifacts,
+      path: toolPath(),
+      socket,
+      networkOf,
+      isolation,
+    })
     const routes = routesTo(declared, true)
     return {
-      ...this.#withEntrances(compute, (id) => gateways.get(id)),
+      ...this.#withEntrances(
+        compute,
+        (id, address) => gateways.get(id) ?? (address ? isolation.entrances.get(id) : undefined),
+      ),
       // A user other than root cannot tell the gateway's sockets from the container's.
       async listeners(id) {
         const sockets = await compute.listeners?.(id)
@@ -333,7 +340,7 @@ class Environment {
 
   async missedConnections(): Promise<number> {
     const counts = await Promise.all(this.#gateways.map((one) => this.#entrances.missedConnections(one)))
-    return counts.reduce((sum, count) => sum + count, 0)
+    return counts.reduce((sum, count) => sum + count, (await this.#isolation?.missedConnections()) ?? 0)
   }
 
   /** Starts a container with only loopback, in which a function of the gateway runs. */

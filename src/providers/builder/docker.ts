@@ -10,6 +10,7 @@ import type { Image, Images } from "../../ports/containers.ts"
 import type { Provenance, Provenances } from "../../ports/provenance.ts"
 import type { ImageRegistry } from "../../ports/registry.ts"
 import { type CommandParts, describeTimeout, runCommand } from "./command.ts"
+import { buildGroup } from "./group.ts"
 import { writeSiteDockerfile } from "./site-dockerfile.ts"
 
 export type DockerBuilderParts = CommandParts & {
@@ -18,6 +19,8 @@ export type DockerBuilderParts = CommandParts & {
   readonly clock: Clock
   /** Records the origin of every image that is built here. */
   readonly provenances: Provenances
+  /** Throws, with the fix, unless this server can run releases of Compose files. */
+  readonly requireGroups?: ((signal: AbortSignal) => Promise<void>) | undefined
   /** Receives images built here, and has those that CI built. */
   readonly registry?: Pick<ImageRegistry, "publish" | "take" | "loginForBase"> | undefined
 }
@@ -31,7 +34,10 @@ export function dockerBuilder(parts: DockerBuilderParts): Builder {
       if ("failed" in ran) return { kind: "failed", because: ran.failed }
       const timeout = AbortSignal.timeout(spec.timeout)
       try {
-        return await image(parts, spec, ran.output, log, AbortSignal.any([signal, timeout]))
+        const [{ images }, soon] = [spec, AbortSignal.any([signal, timeout])]
+        return await (images
+          ? buildGroup(parts, { ...spec, images }, log, soon)
+          : image(parts, spec, ran.output, log, soon))
       } catch (error) {
         if (timeout.aborted) return { kind: "failed", because: describeTimeout("the image build", spec) }
         return { kind: "failed", because: errorText(error) }
@@ -219,6 +225,30 @@ export function objectionTo(
       () => undefined,
       (error: unknown) => `${gone}, and ${errorText(error)}`,
     )
+  }
+}
+
+/** The images and the tree of a release of Compose files. Throws unless all of it is on this server. */
+export function groupArtifacts(
+  provenances: Provenances,
+  containers: Images,
+  folderOf: (tree: Digest) => Promise<string>,
+): (
+  digest: Digest,
+  signal: AbortSignal,
+) => Promise<{ readonly images: Readonly<Record<string, Digest>>; readonly tree: string }> {
+  return async (digest, signal) => {
+    const { parts: images, tree } = (await provenances.of(digest)) ?? {}
+    if (!images || !tree)
+      throw new Error(
+        `the release ${digest} cannot run because this server has no provenance for it; push a commit to build a new release`,
+      )
+    for (const [name, image] of Object.entries(images))
+      if (!(await containers.image(image, signal)))
+        throw new Error(
+          `the image of ${name} is no longer on this server; push a commit to build a new release`,
+        )
+    return { images, tree: await realpath(await folderOf(tree)) }
   }
 }
 

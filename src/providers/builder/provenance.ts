@@ -43,6 +43,10 @@ export function provenancesIn(dir: string): Provenances {
     const [first] = Value.Errors(ProvenanceSchema, output)
     throw new Error(`invalid image provenance: ${first?.instancePath} ${first?.message}`)
   }
+  const all = async (): Promise<readonly Provenance[]> => {
+    const names = (await readdir(dir).catch(() => [])).filter((name) => name.endsWith(".json"))
+    return Promise.all(names.map(async (name) => read(await readFile(join(dir, name), "utf8"))))
+  }
   return {
     read,
     async of(image) {
@@ -56,15 +60,9 @@ export function provenancesIn(dir: string): Provenances {
       await writeAtomically(path, JSON.stringify(provenance), { concurrent: true, sync: "none" })
     },
     forget: (image) => rm(file(dir, image), { force: true }),
-    async from(tree) {
-      const names = await readdir(dir).catch(() => [])
-      const all = await Promise.all(
-        names
-          .filter((name) => name.endsWith(".json"))
-          .map(async (name) => read(await readFile(join(dir, name), "utf8"))),
-      )
-      return all.flatMap((known) => (known.tree === tree ? [known.image] : []))
-    },
+    from: async (tree) => (await all()).flatMap((known) => (known.tree === tree ? [known.image] : [])),
+    isPart: async (image, except) =>
+      (await all()).some((one) => one.image !== except && Object.values(one.parts ?? {}).includes(image)),
   }
 }
 

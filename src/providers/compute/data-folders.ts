@@ -32,6 +32,8 @@ type ImageFiles = {
   /** Each data file gets a folder of its own. `seed` copies the image's file, if any, into a new folder. */
   readonly files?: readonly (DataLink & { readonly seed: (into: string) => Promise<unknown> })[] | undefined
   readonly copyOut: (at: string, into: string) => Promise<unknown>
+  /** The warning for a file of the image that a data folder hides. */
+  readonly describeHidden?: ((folder: string, file: string) => string) | undefined
 }
 
 /** By path: the path after which its data folder is named. The control plane has decided that, so it is not checked. */
@@ -186,7 +188,10 @@ export class DataFolders {
     const shipped = `${kept}+shipped`
     await discard(shipped)
     await copyOut(shipped)
-    this.#checked.set(kept, { image: image.id, warnings: await hiddenOutput(folder, kept, shipped) })
+    this.#checked.set(kept, {
+      image: image.id,
+      warnings: await hiddenOutput(folder, kept, shipped, image.describeHidden),
+    })
     await discard(shipped)
   }
 

@@ -18,16 +18,18 @@ export async function hiddenOutput(
   folder: string,
   dataFolder: string,
   shipped: string,
+  describe: (folder: string, file: string) => string = describeHidden,
 ): Promise<readonly string[]> {
   const seed = new Set((await readFile(seedFile(dataFolder), "utf8").catch(() => "")).split("\n"))
   for (const file of await hashesIn(shipped)) {
     if (seed.has(fingerprint(file)) || (await contains(dataFolder, file).catch(() => false))) continue
-    return [
-      `run.data: ${folder} hides this release's ${folder}/${file.path.toWellFormed()}, because a data folder keeps its existing content. If the folder holds build output or a cache, move it from run.data to run.writable.`,
-    ]
+    return [describe(folder, file.path.toWellFormed())]
   }
   return []
 }
+
+const describeHidden = (folder: string, file: string): string =>
+  `run.data: ${folder} hides this release's ${folder}/${file}, because a data folder keeps its existing content. If the folder holds build output or a cache, move it from run.data to run.writable.`
 
 export const shipsFiles = async (folder: string): Promise<boolean> => (await hashesIn(folder)).length > 0
 

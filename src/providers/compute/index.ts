@@ -1,6 +1,8 @@
 /** All compute drivers: one file and one line each. */
 export { ContainerSpecs } from "./docker/container-specs.ts"
 export { dockerCompute } from "./docker/docker.ts"
+export { type GroupParts, hostOf } from "./group/create.ts"
+export { withGroups } from "./group/with-groups.ts"
 export { type AccessChoice, openAccess } from "./kubernetes/access.ts"
 export { clusterApi } from "./kubernetes/api.ts"
 export { kubernetesCompute } from "./kubernetes/kubernetes.ts"

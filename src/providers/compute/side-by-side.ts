@@ -73,6 +73,7 @@ export function sideBySide({ dir, processes, containers: open }: SideBySideParts
     ],
     configurationOf: async (id) => (await ownerOf(id)).configurationOf?.(id),
     healthCommand: async (id) => (await ownerOf(id)).healthCommand?.(id),
+    containerAtFault: (id) => opened?.containerAtFault?.(id),
     layer: async (id) => (await ownerOf(id)).layer?.(id),
     removalsEnded: async () => opened?.removalsEnded?.(),
     startedUp: (id) => opened?.startedUp?.(id),

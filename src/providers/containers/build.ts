@@ -199,8 +199,8 @@ async function findImage(
  * Labels of the OCI image specification. The creation date is the commit's, since the time of the build would
  * change the image's digest.
  */
-function labelsOf({ commit, origin }: ImageSpec): Readonly<Record<string, string>> | undefined {
-  if (commit === undefined) return undefined
+function labelsOf({ commit, origin, isUnlabelled }: ImageSpec): Readonly<Record<string, string>> | undefined {
+  if (commit === undefined || isUnlabelled) return undefined
   const { source, committedAt } = origin ?? {}
   return {
     "org.opencontainers.image.revision": commit,

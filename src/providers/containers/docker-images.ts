@@ -5,6 +5,7 @@ import type { Digest } from "../../core/model/ids.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { ImageSpec, RegistryCopy, RegistryLogin } from "../../ports/containers.ts"
 import { BuildLine, digestOf, InspectedImage, isImageReference, ListedImages, read } from "./api-schemas.ts"
+import { pullBaseImages } from "./base-images.ts"
 import { buildImage } from "./build.ts"
 import { EngineApi } from "./engine-api.ts"
 import { pullImage, pushImage } from "./registry.ts"
@@ -42,6 +43,24 @@ export class DockerImages {
 
   async build(spec: ImageSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Digest> {
     const digest = await buildImage(this.api.socket, spec, log, signal)
+    await this.#name(digest, signal)
+    return digest
+  }
+
+  async adopt(
+    reference: string,
+    { fresh, loginFor }: Pick<ImageSpec, "fresh" | "loginFor">,
+    signal: AbortSignal,
+  ): Promise<Digest> {
+    const isDue = fresh || !(await this.meaning(reference, signal))
+    const [failure] = isDue
+      ? await pullBaseImages(this.api.socket, [reference], { loginFor, isBuildKit: true }, signal)
+      : []
+    const digest = failure === undefined ? await this.meaning(reference, signal) : undefined
+    if (!digest)
+      throw new Error(
+        `${failure ?? `the container engine cannot find ${reference} after pulling it`}. If this repository builds it, name its Dockerfile as the service's build in immunity.yaml`,
+      )
     await this.#name(digest, signal)
     return digest
   }

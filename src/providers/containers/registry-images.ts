@@ -63,6 +63,7 @@ export function registryImages({ dir }: { readonly dir: string }): Images {
     },
     meaning: async () => undefined,
     build: withoutEngine,
+    adopt: withoutEngine,
     push: withoutEngine,
     save: withoutEngine,
     load: withoutEngine,

@@ -3,6 +3,7 @@ import { mkdir, readFile, rm } from "node:fs/promises"
 import { join } from "node:path"
 import { writeAtomically } from "../../../lib/atomic-file.ts"
 import type { ContainerSpec, ImageHealthCheck } from "../../../ports/containers.ts"
+import { groupSuffix } from "../group/records.ts"
 
 type StoredSpec = ContainerSpec & {
   /** Its private layer may receive users' files. */
@@ -31,7 +32,7 @@ export class ContainerSpecs {
   }
 
   has(id: string): boolean {
-    return existsSync(this.#file(id))
+    return existsSync(this.#file(id)) || existsSync(join(this.#folder, id + groupSuffix))
   }
 
   isEmpty(): boolean {

@@ -1,7 +1,7 @@
 import type { Digest } from "../../../core/model/ids.ts"
 import type { UnkeptFiles } from "../../../core/model/unkept-files.ts"
 import { type ConfigurationPayload, payloadFor } from "../../../core/state/configuration-payload.ts"
-import type { Difference, Exit } from "../../../core/state/events.ts"
+import type { Difference } from "../../../core/state/events.ts"
 import type { Clock } from "../../../ports/clock.ts"
 import type {
   Compute,
@@ -36,8 +36,9 @@ import { refusePodFields } from "../no-pod-fields.ts"
 import { proportionalBytes } from "../proc.ts"
 import { ContainerListCache } from "./container-list-cache.ts"
 import { ContainerSpecs } from "./container-specs.ts"
+import { exitOf } from "./exit.ts"
 import { HealthCommands } from "./health-commands.ts"
-import { type ImageLayout, layoutOf } from "./image-layout.ts"
+import { type ImageLayout, imageLayouts } from "./image-layout.ts"
 import { type ImagePlan, planOf } from "./image-plan.ts"
 import { journalSuffixes } from "./layer-contents.ts"
 import { LayerWatch } from "./layer-watch.ts"
@@ -55,7 +56,6 @@ const engineNoticesTask = 120_000
 const longestComparison = 15_000
 const defaultMemory = 1024 ** 3
 const defaultCpus = 2
-const maxLayouts = 200
 
 export type DockerComputeParts = {
   /** Holds `logs/<instance>.log` and `containers/<instance>.json`. */
@@ -98,7 +98,7 @@ class DockerCompute implements Compute {
   readonly #rescued: RescuedFiles
   readonly #killed = new Set<string>()
   readonly #layers: LayerWatch
-  readonly #layouts = new Map<Digest, Promise<ImageLayout>>()
+  readonly #layoutOf: (image: Digest, signal: AbortSignal) => Promise<ImageLayout>
   readonly #warnings = new Map<string, readonly string[]>()
   readonly #inspected = new Map<string, LastComparison>()
   /** The first process of each running container, and when it was last found in /proc. */
@@ -112,6 +112,7 @@ class DockerCompute implements Compute {
     this.#logs = new ContainerLogs(parts.dir, parts.containers, parts.clock)
     this.#containerList = new ContainerListCache(parts.containers, parts.clock)
     this.#healthCommands = new HealthCommands(parts.containers, parts.clock)
+    this.#layoutOf = imageLayouts(parts.containers)
     this.#rescued = new RescuedFiles(parts.dir)
     this.#layers = new LayerWatch({
       ...parts,
@@ -196,14 +197,6 @@ class DockerCompute implements Compute {
     })
     this.#warnings.set(spec.id, warnings)
     return this.#parts.containers.create(containerSpec, signal)
-  }
-
-  #layoutOf(digest: Digest, signal: AbortSignal): Promise<ImageLayout> {
-    const layout = this.#layouts.get(digest) ?? this.#parts.containers.examine(digest, layoutOf, signal)
-    if (this.#layouts.size >= maxLayouts) this.#layouts.clear()
-    this.#layouts.set(digest, layout)
-    layout.catch(() => this.#layouts.delete(digest))
-    return layout
   }
 
   async #foldersOf(
@@ -504,20 +497,3 @@ const specOf = (
   ...(spec.session && { session: spec.session }),
   about: { app: by.app, region: spec.region, release: spec.release, instance: spec.id, epoch: by.epoch },
 })
-
-function exitOf(container: Container, requested: boolean): Exit {
-  const { exitCode: code, memoryLimit } = container
-  const limit = memoryLimit === undefined ? "" : `: its limit is ${Math.round(memoryLimit / 1024 ** 2)} MB`
-  if (requested) return { code, signal: undefined, because: "stopped on request" }
-  if (container.outOfMemory) return { code, signal: "SIGKILL", because: `out of memory${limit}` }
-  // Podman does not report the lack of memory, but nothing else ends a container of ours with this code.
-  if (code === 137)
-    return { code, signal: "SIGKILL", because: `killed by SIGKILL, most likely out of memory${limit}` }
-  if (code === undefined)
-    return {
-      code,
-      signal: undefined,
-      because: "exited, although the container engine still reports it as running",
-    }
-  return { code, signal: undefined, because: `exited with code ${code}` }
-}

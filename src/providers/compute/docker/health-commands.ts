@@ -21,12 +21,16 @@ export class HealthCommands {
     return this.#running.get(container) ?? 0
   }
 
-  of(container: string, check: ImageHealthCheck): HealthCommand {
-    return { every: check.every, retries: check.retries, run: () => this.#run(container, check) }
+  of(container: string, check: ImageHealthCheck, title = "the image's HEALTHCHECK"): HealthCommand {
+    return { every: check.every, retries: check.retries, run: () => this.#run(container, check, title) }
   }
 
-  async #run(container: string, { command, timeout }: ImageHealthCheck): Promise<string | undefined> {
-    const tooSlow = `the image's HEALTHCHECK did not finish within ${timeout / 1_000}s`
+  async #run(
+    container: string,
+    { command, timeout }: ImageHealthCheck,
+    title: string,
+  ): Promise<string | undefined> {
+    const tooSlow = `${title} did not finish within ${timeout / 1_000}s`
     if (this.countIn(container) >= maxRunning) return tooSlow
     this.#count(container, 1)
     const started = this.#containers.exec(container, command)
@@ -34,7 +38,7 @@ export class HealthCommands {
     const waiting = new AbortController()
     const expired = started.then(() => this.#clock.sleep(timeout, waiting.signal))
     const ended = await Promise.race([result, expired]).finally(() => waiting.abort())
-    if (ended) return problemOf(ended)
+    if (ended) return problemOf(ended, title)
     await (await started).kill()
     return tooSlow
   }
@@ -46,9 +50,9 @@ export class HealthCommands {
   }
 }
 
-function problemOf({ code, output }: ExecResult): string | undefined {
+function problemOf({ code, output }: ExecResult, title: string): string | undefined {
   if (code === 0) return undefined
   const line = output.trim().split("\n").at(-1)
   // A longer line is left out, because a secret that is cut in two could not be masked.
-  return `the image's HEALTHCHECK exited with code ${code}${line && line.length <= 300 ? `: ${line}` : ""}`
+  return `${title} exited with code ${code}${line && line.length <= 300 ? `: ${line}` : ""}`
 }

@@ -1,6 +1,7 @@
 import { posix } from "node:path"
+import type { Digest } from "../../../core/model/ids.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
-import type { ImageContents, ImageSettings } from "../../../ports/containers.ts"
+import type { Containers, ImageContents, ImageSettings } from "../../../ports/containers.ts"
 
 /** The settings of an ordinary image, and the facts about its files that a container depends on. */
 export type ImageLayout = ImageSettings & {
@@ -48,6 +49,22 @@ const impliedFolders = [
   { by: "/etc/nginx/templates", folder: "/etc/nginx/conf.d" },
   { by: "/usr/local/tomcat/conf", folder: "/usr/local/tomcat/work" },
 ]
+
+const maxLayouts = 200
+
+/** Reads each image once. */
+export function imageLayouts(
+  containers: Pick<Containers, "examine">,
+): (image: Digest, signal: AbortSignal) => Promise<ImageLayout> {
+  const known = new Map<Digest, Promise<ImageLayout>>()
+  return (image, signal) => {
+    const layout = known.get(image) ?? containers.examine(image, layoutOf, signal)
+    if (known.size >= maxLayouts) known.clear()
+    known.set(image, layout)
+    layout.catch(() => known.delete(image))
+    return layout
+  }
+}
 
 export async function layoutOf(image: ImageContents): Promise<ImageLayout> {
   const { settings, kindOf } = image

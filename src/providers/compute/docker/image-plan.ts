@@ -18,7 +18,7 @@ export type ImagePlan = Pick<ImageLayout, "uid" | "home"> & {
 }
 
 /** Holds a data folder for each data file. */
-const dataFileMounts = "/.immunity-data"
+export const dataFileMounts = "/.immunity-data"
 const usualHttpPorts = [80, 8_080, 3_000, 8_000, 5_000]
 
 export function planOf(image: ImageLayout, run: RunPolicy): ImagePlan {

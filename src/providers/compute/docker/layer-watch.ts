@@ -7,7 +7,13 @@ import { readJson, writeAtomically } from "../../../lib/atomic-file.ts"
 import { PacedCheck } from "../../../lib/paced-check.ts"
 import type { Clock } from "../../../ports/clock.ts"
 import type { Containers } from "../../../ports/containers.ts"
-import { type LayerReading, type LayerSource, longestLayerReading, readLayer } from "./read-layer.ts"
+import {
+  changesOf,
+  type LayerReading,
+  type LayerSource,
+  longestLayerReading,
+  readLayer,
+} from "./read-layer.ts"
 import type { RescuedFiles } from "./rescued-files.ts"
 
 type Parts = {
@@ -66,7 +72,7 @@ export class LayerWatch {
       const signal = AbortSignal.timeout(longestLayerReading)
       const source = await this.#sourceOf(id, signal)
       const paths = source ? pathsIn(await readLayer(this.#parts.containers, source, signal)) : []
-      return source && paths.length > 0 ? { app: source.spec.about.app, instance: id, paths } : undefined
+      return source && paths.length > 0 ? { ...originOf(source), paths } : undefined
     }
     void watched.paced
       .latest(read)
@@ -82,7 +88,7 @@ export class LayerWatch {
     const record = async (signal: AbortSignal): Promise<void> => {
       const source = await this.#parts.sourceOf(id, signal)
       if (!source) return
-      const changes = await (await this.#parts.containers.files(source.container.id, signal)).changes()
+      const changes = await changesOf(this.#parts.containers, source, signal)
       if (this.#startedUp.has(id))
         await this.#write(`${id}.started`, JSON.stringify(changes.map(({ path }) => path)))
     }
@@ -103,7 +109,7 @@ export class LayerWatch {
   /** Copies the users' files of a leaving instance and calls `remove`, both in the background. */
   rescueThen(id: string, remove: () => Promise<void>): void {
     if (this.#removing.has(id)) return
-    const removal = this.#rescue(id, AbortSignal.timeout(longestRescue))
+    const removal = this.rescue(id)
       .then(remove)
       .catch(() => setTimeout(removalRetry, undefined, { ref: false }))
       .finally(() => this.#removing.delete(id))
@@ -120,7 +126,8 @@ export class LayerWatch {
   }
 
   /** Rejects while the layer cannot be read, so that it is not removed unseen. */
-  async #rescue(id: string, signal: AbortSignal): Promise<void> {
+  async rescue(id: string): Promise<void> {
+    const signal = AbortSignal.timeout(longestRescue)
     const { containers, rescued } = this.#parts
     const source = await this.#sourceOf(id, signal)
     if (!source) return
@@ -128,7 +135,11 @@ export class LayerWatch {
     const { data, ...reading } = await readLayer(containers, source, signal)
     const paths = pathsIn({ ...reading, data: data.filter(({ isEmpty }) => !isEmpty) })
     if (paths.length === 0) return
-    await rescued.save(source.spec.about, paths, await containers.files(source.container.id, signal))
+    await rescued.save(
+      { ...source.spec.about, service: source.service },
+      paths,
+      await containers.files(source.container.id, signal),
+    )
   }
 
   async #sourceOf(id: string, signal: AbortSignal): Promise<LayerSource | undefined> {
@@ -142,6 +153,12 @@ export class LayerWatch {
     await writeAtomically(join(this.#folder, name), text)
   }
 }
+
+const originOf = ({ spec: { about }, service }: LayerSource): Omit<UnkeptFiles, "paths"> => ({
+  app: about.app,
+  instance: about.instance,
+  ...(service && { service }),
+})
 
 const maxPaths = 100
 

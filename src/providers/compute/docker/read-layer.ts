@@ -1,5 +1,12 @@
 import type { UnkeptFiles } from "../../../core/model/unkept-files.ts"
-import type { Container, ContainerSpec, Containers, FileFacts } from "../../../ports/containers.ts"
+import type {
+  Container,
+  ContainerSpec,
+  Containers,
+  FileChange,
+  FileFacts,
+  OrdinaryContainer,
+} from "../../../ports/containers.ts"
 import type { ImageLayout } from "./image-layout.ts"
 import { contentsOf, filesToInspect, foldersToList, type LayerContents } from "./layer-contents.ts"
 
@@ -7,7 +14,13 @@ export const longestLayerReading = 120_000
 
 export type LayerSource = {
   readonly container: Container
-  readonly spec: ContainerSpec
+  /** Its name in a group. */
+  readonly service?: string | undefined
+  readonly spec: Pick<ContainerSpec, "about" | "image" | "data"> & {
+    readonly ordinary?: Pick<OrdinaryContainer, "scratch" | "caches" | "layer"> | undefined
+  }
+  /** The changes in mounts that are removed with the container, which the engine does not list. */
+  readonly otherChanges?: (() => Promise<readonly FileChange[]>) | undefined
   readonly image: ImageLayout
   /** See `LayerChanges.atStartUp`. */
   readonly atStartUp?: ReadonlySet<string> | undefined
@@ -19,13 +32,14 @@ export type LayerReading = LayerContents & { readonly unlinked: UnkeptFiles["pat
 /** Asks the engine what a container has written into its private layer. */
 export async function readLayer(
   containers: Containers,
-  { container, spec, image, atStartUp }: LayerSource,
+  source: LayerSource,
   signal: AbortSignal,
 ): Promise<LayerReading> {
-  const { changes, factsOf } = await containers.files(container.id, signal)
+  const { container, spec, image, atStartUp } = source
+  const { factsOf } = await containers.files(container.id, signal)
   const { scratch = [], caches = [], layer: { links = [] } = {} } = spec.ordinary ?? {}
   const layer = {
-    changes: await changes(),
+    changes: await changesOf(containers, source, signal),
     workingFolder: image.workingFolder,
     home: image.home,
     startedAt: container.startedAt,
@@ -57,4 +71,13 @@ export async function readLayer(
       signal,
     )
   return { ...contentsOf(layer, files, shipped), unlinked }
+}
+
+export async function changesOf(
+  containers: Containers,
+  { container, otherChanges }: LayerSource,
+  signal: AbortSignal,
+): Promise<readonly FileChange[]> {
+  const { changes } = await containers.files(container.id, signal)
+  return [...(await changes()), ...((await otherChanges?.()) ?? [])]
 }

@@ -40,20 +40,21 @@ export class RescuedFiles {
   }
 
   async save(
-    { app, region, instance }: ContainerSpec["about"],
+    { app, region, instance, service }: ContainerSpec["about"] & Pick<UnkeptFiles, "service">,
     paths: UnkeptFiles["paths"],
     files: Pick<ContainerFiles, "copy">,
   ): Promise<void> {
     const home = join(this.#root, app, region)
     await mkdir(home, { recursive: true, mode: 0o700 })
-    const isFull = (await readdir(home)).filter((name) => name !== instance).length >= maxCopiesPerRegion
-    const folder = join(home, isFull ? "not-copied" : instance)
+    const own = service === undefined ? instance : `${instance}.${service}`
+    const isFull = (await readdir(home)).filter((name) => name !== own).length >= maxCopiesPerRegion
+    const folder = join(home, isFull ? "not-copied" : own)
     await discard(folder)
     await mkdir(folder)
     const problem = isFull
       ? `${home} already holds ${maxCopiesPerRegion} copies`
       : await copyAll(paths, files, folder)
-    const note: UnkeptFiles = { app, instance, paths, copy: { folder, problem } }
+    const note: UnkeptFiles = { app, instance, service, paths, copy: { folder, problem } }
     await writeAtomically(join(folder, noteFile), JSON.stringify(note))
   }
 }

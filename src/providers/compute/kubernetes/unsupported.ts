@@ -4,11 +4,11 @@ import { dockerfileUnsupported } from "../no-dockerfiles.ts"
 
 /** Why an agent refuses to run this as pods, with the fix; undefined if it does not. */
 export function unsupportedIn(
-  { data = [], pod, fromDockerfile }: RunPolicy,
+  { data = [], pod, fromDockerfile, compose }: RunPolicy,
   app: string,
   allowsPodFields: boolean,
 ): string | undefined {
-  if (fromDockerfile) return dockerfileUnsupported("kubernetes")
+  if (fromDockerfile) return dockerfileUnsupported("kubernetes", compose !== undefined)
   if (data.length > 0)
     return `run.data: ${data.join(", ")} is not supported on Kubernetes, where pod storage is temporary; remove run.data from immunity.yaml and use an external storage service`
   // Earlier versions set this label on every pod, so restoring it needs no permission.

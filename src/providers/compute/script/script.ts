@@ -63,7 +63,8 @@ class ScriptCompute implements Compute {
 
   async start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
     refusePodFields(spec.run)
-    if (spec.run.fromDockerfile) throw new Error(dockerfileUnsupported("script"))
+    if (spec.run.fromDockerfile)
+      throw new Error(dockerfileUnsupported("script", spec.run.compose !== undefined))
     const { start, env, memory, cpus, health, data = [] } = spec.run
     if (data.length > 0)
       throw new Error(

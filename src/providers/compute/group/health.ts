@@ -1,0 +1,93 @@
+import { readFileSync } from "node:fs"
+import { listOf } from "../../../core/model/format-numbers.ts"
+import type { Clock } from "../../../ports/clock.ts"
+import type { Container } from "../../../ports/containers.ts"
+import type { HealthCommands } from "../docker/health-commands.ts"
+import { listenersOfContainer } from "../machine-inspection.ts"
+import type { Member } from "./records.ts"
+
+type Result = {
+  at: number
+  hasPassed: boolean
+  failures: number
+  problem: string | undefined
+  running?: Promise<void> | undefined
+}
+
+/** A check that fails is repeated at least this often, so that a long interval hides nothing. */
+const retryInterval = { starting: 1_000, running: 5_000 }
+
+/** The health of the containers of one group. */
+export class MemberHealth {
+  readonly #commands: HealthCommands
+  readonly #clock: Clock
+  readonly #results = new Map<string, Result>()
+
+  constructor(commands: HealthCommands, clock: Clock) {
+    this.#commands = commands
+    this.#clock = clock
+  }
+
+  /**
+   * Why a running container is not healthy, as a clause. A check that is due runs in the background, so that a slow
+   * one delays nothing. `wasReady`: an earlier agent has seen it pass.
+   */
+  problemOf(member: Member, container: Container, wasReady: boolean): string | undefined {
+    const { name, check } = member
+    const silence = listeningProblem(member, container)
+    if (!check) return silence
+    const key = `${name} ${container.startedAt}`
+    const result = this.#results.get(key) ?? {
+      at: Number.NEGATIVE_INFINITY,
+      hasPassed: wasReady,
+      failures: 0,
+      problem: undefined,
+    }
+    this.#results.set(key, result)
+    const isPassing = result.hasPassed && result.failures === 0
+    if (
+      !result.running &&
+      this.#clock.mono() - result.at >=
+        (isPassing
+          ? check.every
+          : Math.min(check.every, result.hasPassed ? retryInterval.running : retryInterval.starting))
+    )
+      result.running = this.#commands
+        .of(member.container, check, "its health check")
+        .run()
+        .then((problem) => {
+          const failures = problem === undefined ? 0 : result.failures + 1
+          Object.assign(result, { problem, failures, hasPassed: result.hasPassed || failures === 0 })
+        })
+        // A failure of the engine says nothing about the container.
+        .catch(() => undefined)
+        .finally(() => Object.assign(result, { at: this.#clock.mono(), running: undefined }))
+    const isHealthy = result.hasPassed && result.failures < check.retries
+    return isHealthy ? silence : (result.problem ?? "its health check has not finished")
+  }
+}
+
+/** Undefined too where the container's sockets cannot be seen. */
+function listeningProblem({ listens }: Member, container: Container): string | undefined {
+  const listeners = listens && listenersOfContainer(container, [])
+  if (!listens || !listeners) return undefined
+  const open = listeners.filter(({ isLoopback }) => !isLoopback).map(({ port }) => port)
+  const closed = listens.find((port) => !open.includes(port))
+  if (listens.length > 0 ? closed === undefined : open.length > 0 || hasUnixListener(container))
+    return undefined
+  if (listeners.some(({ port }) => port === (closed ?? port)))
+    return "it listens only on its own loopback address, where no other container can reach it; make it listen on 0.0.0.0"
+  if (closed === undefined)
+    return "it does not listen on any port; if it is no server, give it the role worker, or once: true, or a healthcheck"
+  const others = [...new Set(open)].map(String)
+  return `it does not listen on port ${closed}${others.length > 0 ? `, but on ${listOf(others)}; correct its port in immunity.yaml` : ""}`
+}
+
+/** The flag 00010000 marks a socket that accepts connections. */
+function hasUnixListener({ pid }: Container): boolean {
+  try {
+    return /^\S+ \w+ \w+ 00010000 .* \//m.test(readFileSync(`/proc/${pid}/net/unix`, "utf8"))
+  } catch {
+    return false
+  }
+}

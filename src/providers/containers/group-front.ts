@@ -1,0 +1,136 @@
+// Runs in a group that has several routes, or an entry that speaks TLS, so that the group has one plain address.
+// A container mounts only this file, so it imports nothing but Node's modules.
+import http, { type IncomingMessage, type ServerResponse } from "node:http"
+import https from "node:https"
+import { isIP } from "node:net"
+import { type Duplex, pipeline } from "node:stream"
+
+type Route = {
+  readonly service: string
+  readonly port: number
+  readonly hosts?: readonly string[] | undefined
+  readonly prefix?: string | undefined
+  readonly strip?: true | undefined
+  readonly tls?: true | undefined
+  readonly serverName?: string | undefined
+}
+
+/** Shorter than the five seconds after which most servers close an idle connection. */
+const pooling = { keepAlive: true, timeout: 1_000, noDelay: true }
+const plain = new http.Agent(pooling)
+/** The peer is a container of the same group, whose certificate no authority has signed. */
+const secure = new https.Agent({ ...pooling, rejectUnauthorized: false })
+const hopByHop = /^(connection|keep-alive)$/i
+/** `..` in a path, in each spelling that some server resolves. */
+const parentSegment = /^[^?]*?(?:[/\\]|%2f|%5c)(?:\.|%2e){2}(?:[/\\;?#]|%2f|%5c|$)/i
+
+export function runFront(routes: readonly Route[], port: number): http.Server {
+  const server = http.createServer({
+    keepAliveTimeout: 0,
+    requestTimeout: 0,
+    maxHeaderSize: 128 * 1024,
+    noDelay: true,
+  })
+  server.on("request", (request, response) => forward(routes, request, response))
+  server.on("upgrade", (request, socket, head) => tunnel(routes, request, socket, head))
+  process.on("SIGTERM", () => process.exit(0))
+  return server.listen(port)
+}
+
+/** Like Traefik, a prefix need not end at a slash. A path that could climb out of a prefix has none. */
+export const routeFor = (routes: readonly Route[], host: string, target: string): Route | undefined =>
+  routes.find(
+    ({ hosts, prefix }) =>
+      (!hosts || hosts.some((pattern) => isMatch(pattern.toLowerCase(), host))) &&
+      (prefix === undefined || (target.startsWith(prefix) && !parentSegment.test(target))),
+  )
+
+function isMatch(pattern: string, host: string): boolean {
+  const [start = "", end] = pattern.split("*")
+  return end === undefined ? host === start : host.startsWith(start) && host.slice(start.length).endsWith(end)
+}
+
+function send(
+  routes: readonly Route[],
+  request: IncomingMessage,
+  isUpgrade: boolean,
+): http.ClientRequest | undefined {
+  const { url = "/", method } = request
+  const host = (request.headers.host ?? "").replace(/:\d+$/, "").toLowerCase()
+  const route = routeFor(routes, host, url)
+  if (!route) return undefined
+  const { service, port, prefix = "", strip, tls, serverName } = route
+  const rest = strip ? url.slice(prefix.length) : url
+  // Checks call an instance by its address, under which a proxy has no site.
+  const name = serverName && (isIP(host) || !host.includes(".")) ? serverName : host
+  const replaced = { ...(name !== host && { host: name }), ...(strip && { "x-forwarded-prefix": prefix }) }
+  const headers = [
+    ...without(
+      request.rawHeaders,
+      (one) => Object.hasOwn(replaced, one.toLowerCase()) || (!isUpgrade && hopByHop.test(one)),
+    ),
+    ...Object.entries(replaced).flat(),
+  ]
+  const options = {
+    host: service,
+    port,
+    method,
+    headers,
+    path: /^[/*]/.test(rest) ? rest : `/${rest}`,
+    maxHeaderSize: 128 * 1024,
+  }
+  const outgoing = tls
+    ? https.request({ ...options, agent: secure, servername: isIP(name) ? "" : name })
+    : http.request({ ...options, agent: plain })
+  return outgoing.on("error", (error) => {
+    if (!request.socket.destroyed)
+      console.error(`error: ${service}:${port} did not respond: ${error.message}`)
+  })
+}
+
+const without = (raw: readonly string[], isDropped: (name: string) => boolean): string[] =>
+  raw.filter((_, i) => !isDropped(raw[i - (i % 2)] ?? ""))
+
+function forward(routes: readonly Route[], request: IncomingMessage, response: ServerResponse): void {
+  const outgoing = send(routes, request, false)
+  if (!outgoing) return void response.writeHead(404).end()
+  outgoing.on("response", (reply) => {
+    response.writeHead(
+      reply.statusCode ?? 502,
+      without(reply.rawHeaders, (name) => hopByHop.test(name)),
+    )
+    // A stream of events may have no data for a long time.
+    if (reply.headers["content-length"] === undefined) response.flushHeaders()
+    pipeline(reply, response, () => undefined)
+  })
+  outgoing.on("error", () => {
+    if (!response.headersSent) response.writeHead(502, { connection: "close" }).end()
+  })
+  response.on("close", () => response.writableFinished || outgoing.destroy())
+  request.pipe(outgoing)
+}
+
+function tunnel(routes: readonly Route[], request: IncomingMessage, client: Duplex, head: Buffer): void {
+  client.on("error", () => undefined)
+  const outgoing = send(routes, request, true)
+  if (!outgoing) return void client.destroy()
+  const headOf = ({ statusCode, statusMessage }: IncomingMessage, headers: readonly string[]): Buffer =>
+    Buffer.from(
+      `HTTP/1.1 ${statusCode} ${statusMessage}\r\n${headers.map((text, i) => (i % 2 ? `${text}\r\n` : `${text}: `)).join("")}\r\n`,
+      "latin1",
+    )
+  outgoing.on("upgrade", (reply, socket, first) => {
+    client.write(Buffer.concat([headOf(reply, reply.rawHeaders), first]))
+    socket.write(head)
+    pipeline(client, socket, client, () => undefined)
+  })
+  outgoing.on("response", (reply) => {
+    const headers = without(
+      reply.rawHeaders,
+      (name) => hopByHop.test(name) || /^transfer-encoding$/i.test(name),
+    )
+    client.write(headOf(reply, [...headers, "Connection", "close"]))
+    pipeline(reply, client, () => undefined)
+  })
+  outgoing.on("error", () => client.destroy()).end()
+}

@@ -142,11 +142,29 @@ compose.services.NAME.port:
   otherwise: only the routes of Traefik's labels or `VIRTUAL_HOST`
   example: 8080
 compose.services.NAME.tls:
-  about: Whether the container speaks TLS at that port.
+  about: Whether the container speaks TLS at that port. Caddy, and a container that mounts certbot's folder, get a private certificate.
   rollback: restored
   loses: []
   default: false
   example: true
+compose.services.NAME.tls.host:
+  about: The hosts that the proxy's own file names. A request for any other host is sent for the first one.
+  rollback: restored
+  loses: []
+  otherwise: the region's own hosts
+  example: shop.example.com
+compose.services.NAME.tls.certificate:
+  about: The path at which the container gets a private certificate.
+  rollback: restored
+  loses: []
+  otherwise: none
+  example: /etc/nginx/certs/site.crt
+compose.services.NAME.tls.key:
+  about: The path at which the container gets the key of that certificate.
+  rollback: restored
+  loses: []
+  otherwise: none
+  example: /etc/nginx/certs/site.key
 compose.services.NAME.host:
   about: Only requests for these hosts go to the container. A star stands for any text. The region must list the host too.
   rollback: restored

@@ -11,7 +11,7 @@ import { checkImage } from "./check-image.ts"
 import { checkIngress } from "./check-ingress.ts"
 import { checkBuildRoot, checkRecreate, checkReleaseTimes, checkRuntime } from "./check-runtime.ts"
 import { checkCompose } from "./compose/check.ts"
-import { readCompose, withCompose, withoutHttp } from "./compose/policy.ts"
+import { readCompose, withCompose, withOneReleasePerVisitor, withoutHttp } from "./compose/policy.ts"
 import { Yaml } from "./document.ts"
 import { endpointMetricProblem, uncountedVisitors } from "./endpoint-metrics.ts"
 import { checkExplore } from "./explore.ts"
@@ -96,7 +96,11 @@ export function readPolicy(
   const hasNoHttp = compose
     ? compose.run.routes.length === 0
     : written.compose && !written.regions.some(({ listen, host }) => listen ?? host)
-  const file = hasNoHttp ? withoutHttp(written) : written
+  const file = hasNoHttp
+    ? withoutHttp(written)
+    : compose
+      ? withOneReleasePerVisitor(written, compose)
+      : written
   const effective = applyPins(file, pinned)
   references(yaml, file)
   metricReferences(yaml, effective)

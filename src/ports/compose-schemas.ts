@@ -36,6 +36,12 @@ const Mount = Type.Union([
   object({ ...mounted, kind: Type.Literal("commit"), path }),
   object({ ...mounted, kind: Type.Literal("value"), key: text, source: text }),
   object({ ...mounted, kind: Type.Literal("text"), text }),
+  object({
+    ...mounted,
+    kind: Type.Literal("certificate"),
+    form: Type.Enum(["certificate", "key", "certbot", "caddy"]),
+    names: list(text),
+  }),
   object({ ...mounted, kind: Type.Literal("tmpfs"), options: maybe(text) }),
 ])
 
@@ -106,6 +112,7 @@ const Route = object({
   prefix: maybe(text),
   strip: flag,
   tls: flag,
+  serverNames: maybe(list(text)),
 })
 
 export const ComposeRunFields = object({

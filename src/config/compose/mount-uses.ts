@@ -1,6 +1,8 @@
 // Reads which places each container mounts. mounts.ts decides what becomes of them.
+
 import { posix } from "node:path"
 import { type ComposeMount, containerFolder } from "../../core/model/compose/model.ts"
+import { isReplacedByCertificate } from "./certificates.ts"
 import type { Found } from "./commit.ts"
 import { bytesIn, defined, fixedAt, fixedIn, optional, pathVariables } from "./fields.ts"
 import { leavesProject, resolvePath } from "./paths.ts"
@@ -34,7 +36,11 @@ export function usesOf(product: Product, member: Member): readonly Use[] {
   const written = itemsOf(at(member.tree, "volumes")).flatMap(
     (item) => product.report.attempt(() => useOf(product, member, item)) ?? [],
   )
-  const uses = new Map(written.map((use) => [use.target, use]))
+  const isCommitted = ({ found }: Use): boolean => found?.kind === "file" || found?.kind === "folder"
+  const kept = written.filter((use) => !isReplacedByCertificate(member, use.target, isCommitted(use)))
+  for (const { tree } of written.filter((use) => !kept.includes(use)))
+    product.report.ignore(tree, "the router has the public certificates, so the container gets a private one")
+  const uses = new Map(kept.map((use) => [use.target, use]))
   const { data = [], writable = [] } = member.declared
   const declarations = [
     ...data.map((one) =>

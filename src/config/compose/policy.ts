@@ -15,6 +15,7 @@ import type { Yaml } from "../document.ts"
 import type { File, Pins } from "../schema.ts"
 import { pinnedImageProblem } from "../services.ts"
 import { buildOf, dockerfileFacts } from "./builds.ts"
+import { certificateMounts, withServerNames } from "./certificates.ts"
 import { containerOf, portsOf } from "./containers.ts"
 import {
   defaultsFor,
@@ -65,12 +66,19 @@ export function readCompose(
 function policyOf(product: Product, file: File, pins: Pins): ComposePolicy | undefined {
   const { report } = product
   const bare = partsOf(product)
-  const routes = routesOf(
-    product,
-    bare,
-    file.regions.flatMap(({ host }) => host ?? []),
+  const hosts = file.regions.flatMap(({ host }) => host ?? [])
+  // Production comes last, and its host is the one that a proxy's file names.
+  const served = file.regions.toReversed().flatMap(({ host }) => host ?? [])
+  const routes = routesOf(product, bare, hosts).map((route) =>
+    withServerNames(route, product.members, served),
   )
-  const parts = bare.map((part) => ({ ...part, container: withDefaults(product, part, routes) }))
+  const parts = bare.map((part) => {
+    const container = withDefaults(product, part, routes)
+    return {
+      ...part,
+      container: { ...container, mounts: [...container.mounts, ...certificateMounts(part, served)] },
+    }
+  })
   const all = parts.map(({ container }) => container)
   const services = parts.flatMap(
     (part) => (part.member.role === "service" && report.attempt(() => serviceOf(product, part, pins))) || [],
@@ -179,6 +187,22 @@ function workerOf({ report }: Product, { name, role, tree, declared }: Member): 
 
 /** The file of an application whose containers receive no requests. */
 export const withoutHttp = (file: File): File => ({ ...file, run: { ...file.run, health: "none" } })
+
+/**
+ * A group may hold a front end and the API that it was written for, so a browser must stay on one release. A call to
+ * a second host often carries no cookie, and only the visitor's address then leads it to the release of its page.
+ */
+export function withOneReleasePerVisitor(file: File, { run: { containers, routes } }: ComposePolicy): File {
+  if (containers.filter(({ role, runsOnce }) => role === "instance" && !runsOnce).length < 2) return file
+  const hasSecondHost = routes.some(({ hosts }) => hosts)
+  return {
+    skewCookie: "always",
+    ...file,
+    regions: file.regions.map((region) =>
+      hasSecondHost && [region.host].flat().length > 1 ? { sticky: "address", ...region } : region,
+    ),
+  }
+}
 
 export function withCompose(policy: Policy, compose: ComposePolicy | undefined): Policy {
   if (!compose) return policy

@@ -63,7 +63,7 @@ function declaredRoute(listener: Listener): ComposeRoute | undefined {
     hosts: host === undefined ? undefined : [host].flat().map((one) => one.toLowerCase()),
     prefix,
     strip: (strip && prefix !== undefined) || undefined,
-    tls: tls || undefined,
+    tls: tls ? true : undefined,
   })
 }
 

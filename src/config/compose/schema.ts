@@ -23,13 +23,19 @@ const host = Type.String({
   description: "a host name such as files.example.com or files.*, without a scheme, port or path",
 })
 const few = { maxItems: 20, uniqueItems: true }
+const hosts = Type.Union([host, Type.Array(host, { ...few, minItems: 1 })])
 
 const ServiceSchema = Type.Object(
   {
     role,
     port: maybe(Type.Integer({ minimum: 1, maximum: 65_535 })),
-    tls: maybe(Type.Boolean()),
-    host: maybe(Type.Union([host, Type.Array(host, { ...few, minItems: 1 })])),
+    tls: maybe(
+      Type.Union([
+        Type.Boolean(),
+        Type.Object({ host: maybe(hosts), certificate: maybe(inContainer), key: maybe(inContainer) }, strict),
+      ]),
+    ),
+    host: maybe(hosts),
     path: maybe(
       Type.String({ pattern: "^/[\\w.~%/-]{0,200}$", description: "the beginning of a path such as /api" }),
     ),

@@ -1,3 +1,4 @@
+import { splitLine } from "../model/compose/logs.ts"
 import type { Counts } from "../model/signals.ts"
 
 /** An error in the logs of a release, with the repetitions of its message. */
@@ -37,7 +38,7 @@ export function errorsIn(log: string, before: string): readonly LoggedError[] {
     const at = time.exec(line)?.[0]
     const path = /\b(?:GET|HEAD|POST|PUT|PATCH|DELETE) (\/[^\s"?]*)|"(?:url|path)":\s*"(\/[^"?]*)/.exec(line)
     found.set(kind, {
-      message: messageOf(line),
+      message: inContainer(splitLine(line).container, messageOf(splitLine(line).text)),
       at,
       path: path?.[1] ?? path?.[2],
       count: (found.get(kind)?.count ?? 0) + 1,
@@ -62,16 +63,18 @@ export function countErrors(log: string): Counts {
   return Object.fromEntries(frequent.map(([signature, lines]) => [signature, lines.length]))
 }
 
+/** The lines that report an error. Those of a group keep the name of their container. */
 function linesOf(log: string): readonly string[] {
-  let isInTraceback = false
+  const inTraceback = new Set<string | undefined>()
   return log
     .split("\n")
     .map((line) => line.slice(0, longestLine).replace(colours, ""))
-    .filter((line) => {
+    .filter((whole) => {
+      const { container, text: line } = splitLine(whole)
       // Python names the exception below its stack, and not every exception is called an error.
-      if (isInTraceback && /^\s/.test(line)) return false
-      const endsTraceback = isInTraceback && /^[\w.]+(:|\s*$)/.test(line)
-      isInTraceback = line.includes("Traceback (most recent call last)")
+      if (inTraceback.has(container) && /^\s/.test(line)) return false
+      const endsTraceback = inTraceback.delete(container) && /^[\w.]+(:|\s*$)/.test(line)
+      if (line.includes("Traceback (most recent call last)")) inTraceback.add(container)
       return endsTraceback || reportsError(line)
     })
 }
@@ -106,7 +109,8 @@ const looksRandom = (word: string): boolean =>
  * The signature of an error: the first plain words of its message. Values of any kind are left out, because they
  * vary and may be personal or secret, and signatures are stored.
  */
-export function signatureOf(line: string): string {
+export function signatureOf(whole: string): string {
+  const { container, text: line } = splitLine(whole)
   const words = messageOf(line)
     .replace(time, "")
     .replace(dateInWords, "")
@@ -118,8 +122,11 @@ export function signatureOf(line: string): string {
     .filter((word) => !looksRandom(word))
   const signature = words.slice(0, 12).join(" ").slice(0, 120)
   // A single word could collide with a property of every object, such as `constructor`.
-  return words.length > 1 ? signature : `error ${signature}`.trim()
+  return inContainer(container, words.length > 1 ? signature : `error ${signature}`.trim())
 }
+
+const inContainer = (container: string | undefined, text: string): string =>
+  container === undefined ? text : `[${container}] ${text}`
 
 /** The message of a JSON or logfmt line; otherwise the whole line. */
 function messageOf(line: string): string {

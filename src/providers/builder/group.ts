@@ -49,13 +49,7 @@ export async function buildGroup(
       if (!(await provenances.isPart(image)))
         await containers.removeImage(image, AbortSignal.timeout(60_000)).catch(() => undefined)
   })
-  // As in Compose, a service without a build may name the image that another one builds.
-  const builderOf = (service: ComposeImage): ComposeImage =>
-    service.build
-      ? service
-      : (spec.images.find(({ build, image }) => build && isSameName(image, service.image)) ?? service)
-  for (const service of spec.images) {
-    const source = builderOf(service)
+  for (const source of spec.images) {
     const key = canonicalJson(source.build ? [source.build, source.defaults] : source.image)
     const digest =
       byDefinition.get(key) ??
@@ -63,7 +57,7 @@ export async function buildGroup(
         throw new Error(`the image of ${source.name} failed: ${errorText(error)}`, { cause: error })
       }))
     byDefinition.set(key, digest)
-    byName.set(service.name, digest)
+    byName.set(source.name, digest)
   }
   const images = await Promise.all(
     [...byName].map(async ([name, digest]) => ({ name, ...(await containers.image(digest, signal)) })),
@@ -102,9 +96,6 @@ export async function buildGroup(
     },
   }
 }
-
-const isSameName = (a: string | undefined, b: string | undefined): boolean =>
-  a !== undefined && a.replace(/:latest$/, "") === b?.replace(/:latest$/, "")
 
 async function imageOf(service: ComposeImage, job: Job): Promise<Digest> {
   const { parts, spec, log, signal } = job

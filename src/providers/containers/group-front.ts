@@ -12,7 +12,7 @@ type Route = {
   readonly prefix?: string | undefined
   readonly strip?: true | undefined
   readonly tls?: true | undefined
-  readonly serverName?: string | undefined
+  readonly serverNames?: readonly string[] | undefined
 }
 
 /** Shorter than the five seconds after which most servers close an idle connection. */
@@ -59,10 +59,12 @@ function send(
   const host = (request.headers.host ?? "").replace(/:\d+$/, "").toLowerCase()
   const route = routeFor(routes, host, url)
   if (!route) return undefined
-  const { service, port, prefix = "", strip, tls, serverName } = route
+  const { service, port, prefix = "", strip, tls, serverNames = [] } = route
   const rest = strip ? url.slice(prefix.length) : url
-  // Checks call an instance by its address, under which a proxy has no site.
-  const name = serverName && (isIP(host) || !host.includes(".")) ? serverName : host
+  // A proxy has no site for the address by which checks call an instance, and perhaps none for a sandbox.
+  const name = serverNames.some((one) => isMatch(one, host))
+    ? host
+    : (serverNames[0]?.replace("*", "www") ?? host)
   const replaced = { ...(name !== host && { host: name }), ...(strip && { "x-forwarded-prefix": prefix }) }
   const headers = [
     ...without(

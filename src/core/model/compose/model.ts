@@ -29,6 +29,12 @@ export type ComposeMount = { readonly target: string; readonly isReadOnly?: true
   /** A file with the value of a configuration key. `source` is what the Compose file calls it. */
   | { readonly kind: "value"; readonly key: string; readonly source: string }
   | { readonly kind: "text"; readonly text: Template }
+  /** A private certificate for `names`: one of its two files, or the folder in which certbot or Caddy keeps them. */
+  | {
+      readonly kind: "certificate"
+      readonly form: "certificate" | "key" | "certbot" | "caddy"
+      readonly names: readonly Template[]
+    }
   | { readonly kind: "tmpfs"; readonly options?: string | undefined }
 )
 
@@ -140,6 +146,8 @@ export type ComposeRoute = {
   readonly strip?: true | undefined
   /** The container speaks TLS at this port. */
   readonly tls?: true | undefined
+  /** The hosts for which it has a site. A request for any other is sent for the first one. */
+  readonly serverNames?: readonly Template[] | undefined
 }
 
 /** The part of `RunPolicy` that makes an instance a group of containers. */

@@ -13,6 +13,7 @@ import type { DataFolders } from "../data-folders.ts"
 import { dataFileMounts } from "../docker/image-plan.ts"
 import { journalSuffixes } from "../docker/layer-contents.ts"
 import { shipsFiles } from "../hidden-output.ts"
+import { certificateFiles, type KeyPair } from "./certificates.ts"
 import type { ImagedContainer, PlannedMember } from "./plan.ts"
 
 type DataMount = Extract<ComposeMount, { kind: "data" }>
@@ -27,9 +28,7 @@ export type MountParts = {
   readonly data: DataFolders
   readonly dataRoot: string
   readonly containers: Pick<Containers, "copyOut" | "examine">
-  readonly issueCertificate: (
-    names: readonly string[],
-  ) => Promise<{ readonly key: string; readonly cert: string }>
+  readonly issueCertificate: (names: readonly string[]) => Promise<KeyPair>
   readonly signal: AbortSignal
 }
 
@@ -41,6 +40,7 @@ export class GroupMounts {
   /** By entry of `run.data`. */
   readonly #kept = new Map<string, string>()
   #files = 0
+  #keyPair: KeyPair | undefined
 
   constructor(parts: MountParts) {
     this.#parts = parts
@@ -112,7 +112,10 @@ export class GroupMounts {
       if (mount.kind === "tmpfs") mounts.push(mount)
       else if (mount.kind === "group") mounts.push({ ...mount, kind: "volume" })
       else if (mount.kind === "commit") bind(await this.#copyOf(mount, member))
-      else if (mount.kind !== "data") bind(await this.#file(resolved.files[target] ?? ""))
+      else if (mount.kind === "certificate") {
+        this.#keyPair ??= await this.#parts.issueCertificate(mount.names)
+        bind(await this.#write(certificateFiles(mount.form, mount.names, this.#keyPair)))
+      } else if (mount.kind !== "data") bind(await this.#write({ "": resolved.files[target] ?? "" }))
       else if (!mount.isFile) bind(await this.#inside(mount))
       else {
         const at = posix.join(dataFileMounts, dataFolderName(mount.folder))
@@ -125,11 +128,14 @@ export class GroupMounts {
   }
 
   /** Any user of a container may use it. The folder above keeps this machine's users out. */
-  async #file(content: string): Promise<string> {
-    const file = join(this.#parts.folder, `file-${this.#files++}`)
-    await writeFile(file, content)
-    await chmod(file, 0o644)
-    return file
+  async #write(files: Readonly<Record<string, string>>): Promise<string> {
+    const top = join(this.#parts.folder, `file-${this.#files++}`)
+    for (const [path, content] of Object.entries(files)) {
+      await mkdir(dirname(join(top, path)), { recursive: true })
+      await writeFile(join(top, path), content)
+    }
+    await openTree(top)
+    return top
   }
 
   async #inside({ folder, subpath = "" }: DataMount): Promise<string> {
@@ -178,12 +184,16 @@ function committed(tree: string, path: string): string {
   return source
 }
 
-/** Anyone may add files to the copy. Its own files belong to `uid`, since some programs ignore one that all may change. */
 async function copyCommitted(tree: string, path: string, copy: string, uid?: number): Promise<void> {
   await mkdir(dirname(copy), { recursive: true })
   const filter = (_: string, to: string): boolean =>
     lstatSync(to, { throwIfNoEntry: false })?.isDirectory() ?? true
   await cp(committed(tree, path), copy, { recursive: true, verbatimSymlinks: true, filter })
+  await openTree(copy, uid)
+}
+
+/** Anyone may read the files and add others. They belong to `uid`, since some programs ignore one that all may change. */
+async function openTree(copy: string, uid?: number): Promise<void> {
   const open = async (file: string | Buffer): Promise<void> => {
     const found = lstatSync(file)
     if (found.isSymbolicLink()) return

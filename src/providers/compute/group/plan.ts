@@ -6,6 +6,7 @@ import {
   type ComposeRoute,
   type ComposeRun,
   containerFolder,
+  type Template,
 } from "../../../core/model/compose/model.ts"
 import { expand } from "../../../core/model/compose/templates.ts"
 import {
@@ -61,7 +62,10 @@ export function planGroup(
   const resolve = (container: ImagedContainer): PlannedMember => {
     const resolved = resolveContainer(container, values, standIn)
     const env = { ...resolved.env, ...ownVariables(spec) }
-    return { ...container, resolved: { ...resolved, env }, check: checkOf(container, resolved) }
+    const mounts = container.mounts.map((mount) =>
+      mount.kind === "certificate" ? { ...mount, names: hostsIn(mount.names, values) } : mount,
+    )
+    return { ...container, mounts, resolved: { ...resolved, env }, check: checkOf(container, resolved) }
   }
   const main = containers.find(({ name }) => name === compose.main)
   if (!main)
@@ -168,8 +172,18 @@ function resolveRoute(
   return {
     ...route,
     hosts: route.hosts?.flatMap((host) => expand(host, lookup).split(/\s*,\s*/)),
+    serverNames: route.serverNames && hostsIn(route.serverNames, values),
     prefix: route.prefix && expand(route.prefix, lookup),
   }
+}
+
+/** They become names of files, so anything but a host name is left out. */
+const hostsIn = (templates: readonly Template[], values: ComposeValues): readonly string[] => {
+  const { lookup } = lookupFor({ name: "", defaults: [] }, values)
+  const hosts = templates
+    .map((host) => expand(host, lookup).toLowerCase())
+    .filter((host) => /^[\w*][\w.-]*$/.test(host))
+  return hosts.length > 0 ? [...new Set(hosts)] : ["localhost"]
 }
 
 /** Whether one port of one container cannot take all requests. */

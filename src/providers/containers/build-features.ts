@@ -5,7 +5,10 @@ import type { EngineApi } from "./engine-api.ts"
 export type BuildFeatures = {
   readonly isPodman: boolean
   readonly hasBuildKit: boolean
-  readonly hasSecretMounts: boolean
+  /** Podman takes secrets as files beside the context. */
+  readonly hasSecretFiles: boolean
+  /** Such as `--chmod=+x`, in the parser of Docker itself. */
+  readonly hasSymbolicModes: boolean
   readonly hasHeredocs: boolean
   /** The parameters that take the network from `RUN`. */
   readonly withoutNetwork: Readonly<Record<string, string>>
@@ -28,7 +31,8 @@ export async function buildFeatures(api: EngineApi, signal: AbortSignal): Promis
   return {
     isPodman: podman !== undefined,
     hasBuildKit: isFrom("20.10", docker),
-    hasSecretMounts: isFrom("4.3", podman),
+    hasSecretFiles: isFrom("4.3", podman),
+    hasSymbolicModes: isFrom("28", docker),
     hasHeredocs: isFrom("4.8", podman) || isFrom("23", docker),
     // Podman takes Docker's "none" for its default network; 1 is its own value for a disabled one.
     withoutNetwork:

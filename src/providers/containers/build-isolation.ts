@@ -81,7 +81,7 @@ export const imagesOf = (instruction: Instruction, values: Values): readonly str
     .flatMap((option) => /^from=(.*)/i.exec(option)?.[1] ?? []),
 ]
 
-function imageProblem(reference: string, image: LocalImage | undefined): string | undefined {
+export function imageProblem(reference: string, image: LocalImage | undefined): string | undefined {
   const [known = ""] = reference.split(unknown)
   if (transport.test(known))
     return `${known} is read from the server, outside the build context; use an image from a registry`

@@ -5,6 +5,18 @@ import { type Instruction, variablesOf } from "../../lib/dockerfile.ts"
 import type { BuildVariables } from "../../ports/builder.ts"
 import type { ImageSpec } from "../../ports/containers.ts"
 import type { BuildFeatures } from "./build-features.ts"
+import { withSession } from "./build-session.ts"
+
+type Builder = {
+  readonly socket: string
+  readonly features: BuildFeatures
+  /** Only its interpreter knows which arguments and secrets such a file uses. */
+  readonly hasOwnSyntax: boolean
+  readonly signal: AbortSignal
+}
+
+/** They need no `ARG`, and the history does not record them. */
+const proxyArgument = /^((https?|ftp|no|all)_proxy|(HTTPS?|FTP|NO|ALL)_PROXY)$/
 
 /**
  * Calls `build` with the query parameters for a Dockerfile's `ARG`s and secret mounts. Secrets are never build
@@ -13,7 +25,7 @@ import type { BuildFeatures } from "./build-features.ts"
 export async function withBuildVariables<T>(
   { context, variables = {}, secrets = {} }: BuildVariables & ImageSpec,
   instructions: readonly Instruction[],
-  features: BuildFeatures,
+  { socket, features, hasOwnSyntax, signal }: Builder,
   build: (query: Readonly<Record<string, string>>, secretFiles: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const all = Object.entries({ ...variables, ...secrets })
@@ -28,21 +40,27 @@ export async function withBuildVariables<T>(
   const platform = Object.entries(features.isPodman ? {} : features.platform).filter(([name]) =>
     args.every(([other, value]) => other !== name || value === undefined || value.includes(name)),
   )
-  // BUILDKIT_SYNTAX has the effect that `withBuiltInSyntax` prevents.
+  const isUsed = (name: string): boolean =>
+    hasOwnSyntax || declared.includes(name) || proxyArgument.test(name)
+  // BUILDKIT_SYNTAX would override the choice of `withSyntax`.
   const buildargs = JSON.stringify(
     Object.fromEntries(
-      [...platform, ...all].filter(([name]) => declared.includes(name) && name !== "BUILDKIT_SYNTAX"),
+      [...platform, ...Object.entries(variables)].filter(
+        ([name]) => isUsed(name) && name !== "BUILDKIT_SYNTAX",
+      ),
     ),
   )
-  const mountsSecret = instructions.some(({ flags }) =>
-    flags.some((flag) => /^--mount=.*type=secret/.test(flag)),
-  )
-  if (!mountsSecret || (all.length === 0 && features.hasSecretMounts)) return build({ buildargs }, [])
+  const mountsSecret =
+    hasOwnSyntax ||
+    instructions.some(({ flags }) => flags.some((flag) => /^--mount=.*type=secret/.test(flag)))
+  if (!mountsSecret || (all.length === 0 && features.hasSecretFiles)) return build({ buildargs }, [])
+  if (features.hasBuildKit)
+    return withSession(socket, new Map(all), signal, (session) => build({ buildargs, session }, []))
 
   // Podman moves secret files out of the context before it builds. Any other engine would let `COPY .` take them.
-  if (!features.hasSecretMounts)
+  if (!features.hasSecretFiles)
     throw new Error(
-      "RUN --mount=type=secret requires Podman 4.3 or later; with this engine, use the secret in build.command, or build the image in CI (build.by: ci)",
+      "RUN --mount=type=secret requires Docker 20.10 or Podman 4.3 or later; with this engine, use the secret in build.command, or build the image in CI (build.by: ci)",
     )
   const mounts = all.map(([id, value]) => ({ id, value, file: `immunity-secret-${randomUUID()}` }))
   try {

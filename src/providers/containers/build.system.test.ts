@@ -150,10 +150,9 @@ FROM unused`
       expect(String(result)).toMatch(/^written$|line 2: .*here-document/)
     })
 
-    it("builds BuildKit's syntax without a network or another interpreter, and logs its output", async () => {
+    it("builds BuildKit's syntax without a network, and logs its output", async () => {
       engine.command("tag", engine.base, "localhost/base")
       const lines = [
-        "# syntax=localhost/missing",
         "FROM localhost/base",
         "COPY --chmod=640 page /app/",
         "RUN --mount=type=cache,target=/cache echo interfaces: $(find /sys/class/net/* -printf %f).",
@@ -164,6 +163,42 @@ FROM unused`
       })
       expect(list(image, "%P %m")).toEqual(["page 640"])
       expect(output).toMatch(/COPY --chmod=640 page.*interfaces: lo\./s)
+    })
+
+    it("mounts secrets, and leaves them out of the image and its history", async () => {
+      engine.command("tag", engine.base, "localhost/base")
+      const step = (id: string) =>
+        `FROM localhost/base\nRUN --mount=type=secret,id=${id},required=true read s < /run/secrets/${id}; : >/app/\${#s}\nCOPY . /app/`
+      const secrets = { TOKEN: `${"hush".repeat(20_000)}\n` }
+      const image = await build("", { Dockerfile: step("TOKEN") }, { secrets })
+      expect(list(image)).toEqual(["80000", "Dockerfile"])
+      expect(engine.command("history", "--no-trunc", image)).not.toContain("hush")
+      await expect(build("", { Dockerfile: step("OTHER") }, { secrets })).rejects.toThrow(/OTHER|exit status/)
+    })
+
+    it.runIf(kind === "docker")(
+      "runs another interpreter only with a network, and never a release",
+      async () => {
+        const from = (image: string, network: "none" | "allowed") =>
+          build("", { Dockerfile: `# syntax=${image}\nFROM scratch\n` }, { network })
+        const context = testFolder()
+        const program = JSON.stringify(["/usr/bin/sh", "-c", "exit 42"])
+        writeFileSync(join(context, "Dockerfile"), `FROM ${engine.base}\nENTRYPOINT ${program}\n`)
+        engine.command("build", "--tag", "localhost/interpreter", context)
+        await expect(from("localhost/interpreter", "allowed")).rejects.toThrow(/\b42\b/)
+        await expect(from("localhost/interpreter", "none")).rejects.toThrow("build.network is none")
+        await expect(from(engine.digest, "allowed")).rejects.toThrow("another application")
+      },
+    )
+
+    it("applies a symbolic mode, or says that it cannot", async () => {
+      engine.command("tag", engine.base, "localhost/base")
+      let output = ""
+      const Dockerfile = "FROM localhost/base\nCOPY --chmod=+x tool /app/"
+      const result = await build("", { tool: "", Dockerfile }, {}, (chunk) => {
+        output += Buffer.from(chunk)
+      }).then((image) => list(image, "%m"), String)
+      expect(`${result} ${output}`).toMatch(/^755|ignores --chmod=\+x|Error.*chmod/is)
     })
 
     it.skipIf(!registry).each(["COPY page /app/", "COPY --chmod=640 page /app/"])(

@@ -13,10 +13,11 @@ import { BuildLine, digestOf, InspectedImage, isImageReference, read } from "./a
 import { explainFailure, pullBaseImages, refreshBaseImages } from "./base-images.ts"
 import { contextPaths, packContext } from "./build-context.ts"
 import { buildFeatures } from "./build-features.ts"
-import { checkIsolation, type LocalImage } from "./build-isolation.ts"
+import { checkIsolation, imageProblem, type LocalImage } from "./build-isolation.ts"
 import { withBuildVariables } from "./build-secrets.ts"
 import { portableDockerfile, stepsIn, withCacheKey } from "./build-stages.ts"
-import { needsBuildKit, traceReader, withBuiltInSyntax } from "./buildkit.ts"
+import { ignoredByEngine, type Syntax, syntaxOf, withSyntax } from "./build-syntax.ts"
+import { needsBuildKit, traceReader } from "./buildkit.ts"
 import { EngineApi } from "./engine-api.ts"
 import { EngineRefused, open } from "./wire.ts"
 
@@ -36,25 +37,37 @@ export async function buildImage(
   const features = await buildFeatures(api, signal)
   const args = { ...features.platform, ...variables }
   const written = await readFile(join(context, dockerfile), "utf8")
-  const secretIds = Object.keys({ ...variables, ...spec.secrets })
-  const { text, target } = portableDockerfile(written, {
+  const note = (text: string): void => log(Buffer.from(`immunity: ${text}\n`))
+  const asked = syntaxOf(written, {
     file: dockerfile,
-    target: spec.target,
-    args,
-    secretIds,
+    network: features.hasBuildKit ? network : "allowed",
+    given: variables?.BUILDKIT_SYNTAX,
   })
+  const hasOwnSyntax = features.hasBuildKit && asked?.isOfficial === false
+  const secretIds = Object.keys({ ...variables, ...spec.secrets })
+  const { text, target } = hasOwnSyntax
+    ? { text: written, target: spec.target }
+    : portableDockerfile(written, { file: dockerfile, target: spec.target, args, secretIds })
   const instructions = parseDockerfile(text)
-  const heredoc = instructions.find(({ hasHeredoc }) => hasHeredoc)
-  if (heredoc && !features.hasHeredocs)
-    throw new Error(
-      `${dockerfile}, line ${heredoc.line}: this engine's builder cannot run a here-document; move its text to a file, use Docker 23 or Podman 4.8 or later, or build the image in CI (build.by: ci)`,
-    )
   // BuildKit ignores the limits on memory and CPU, so it builds only what the classic builder cannot.
-  const isBuildKit = features.hasBuildKit && instructions.some(needsBuildKit)
+  const isBuildKit = hasOwnSyntax || (features.hasBuildKit && instructions.some(needsBuildKit))
+  const interpreter =
+    asked && isBuildKit ? await obtainInterpreter(socket, asked, spec, note, signal) : undefined
+  if (asked && !isBuildKit)
+    note(
+      `${asked.image} is not used, because ${features.hasBuildKit ? "the engine's own builder understands every instruction" : "this engine has no BuildKit"}`,
+    )
+  const heredoc = instructions.find(({ hasHeredoc }) => hasHeredoc)
+  if (heredoc && !features.hasHeredocs && !interpreter)
+    throw new Error(
+      `${dockerfile}, line ${heredoc.line}: this engine's builder cannot run a here-document; ${features.hasBuildKit ? 'add "# syntax=docker/dockerfile:1" as the first line, ' : ""}move its text to a file, use Docker 23 or Podman 4.8 or later, or build the image in CI (build.by: ci)`,
+    )
+  if (!interpreter)
+    for (const warning of ignoredByEngine(dockerfile, instructions, features)) note(`warning: ${warning}`)
   // Of several cached layers, Docker takes the newest, and Podman any.
   const cacheKey = features.isPodman ? spec.cacheSince : undefined
   const sent = isBuildKit
-    ? withBuiltInSyntax(text)
+    ? withSyntax(text, interpreter)
     : cacheKey === undefined
       ? text
       : withCacheKey(text, cacheKey)
@@ -79,34 +92,62 @@ export async function buildImage(
   if (missing.size > 0 || spec.fresh) await check()
   const paths = await contextPaths(context, dockerfile, features.isPodman)
   const epoch = fixedEpochOf(spec)
-  const image = await withBuildVariables(spec, instructions, features, (parameters, secretFiles) => {
-    const tar = packContext(context, [...paths, ...secretFiles], epoch ?? Math.floor(Date.now() / 1_000))
-    return build(
-      socket,
-      tar,
-      {
-        ...query(epoch),
-        ...(spec.priority === "low" && lowPriority),
-        ...(network === "none" && features.withoutNetwork),
-        ...(spec.fresh && { nocache: "true" }),
-        ...(isBuildKit && { version: "2" }),
-        dockerfile,
-        ...(target !== undefined && { target }),
-        ...parameters,
-      },
-      (chunk) => {
-        log(chunk)
-        if (onStep) for (const step of stepsIn(Buffer.from(chunk).toString())) onStep(step)
-      },
-      signal,
-    ).catch((error: unknown) => {
-      throw explainFailure(error, failures)
-    })
-  })
+  const image = await withBuildVariables(
+    spec,
+    instructions,
+    { socket, features, hasOwnSyntax, signal },
+    (parameters, secretFiles) => {
+      const tar = packContext(context, [...paths, ...secretFiles], epoch ?? Math.floor(Date.now() / 1_000))
+      return build(
+        socket,
+        tar,
+        {
+          ...query(epoch),
+          ...(spec.priority === "low" && lowPriority),
+          ...(network === "none" && features.withoutNetwork),
+          ...(spec.fresh && { nocache: "true" }),
+          ...(isBuildKit && { version: "2" }),
+          dockerfile,
+          ...(target !== undefined && { target }),
+          ...parameters,
+        },
+        (chunk) => {
+          log(chunk)
+          if (onStep) for (const step of stepsIn(Buffer.from(chunk).toString())) onStep(step)
+        },
+        signal,
+      ).catch((error: unknown) => {
+        throw explainFailure(error, failures)
+      })
+    },
+  )
   // A base image that has just been pulled brings its own variables and ONBUILD instructions.
   await check()
   const labels = labelsOf(spec)
   return labels === undefined ? image : labelled(socket, image, labels, signal)
+}
+
+/** Undefined if Docker's own image cannot be pulled: the engine's parser then reads the file, as on a server without internet. */
+async function obtainInterpreter(
+  socket: string,
+  { image, isOfficial }: Syntax,
+  spec: ImageSpec,
+  note: (text: string) => void,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (!isImageReference(image))
+    throw new Error(`"# syntax=${image}" names no image; write one such as docker/dockerfile:1`)
+  const found = await findImage(new EngineApi(socket), image, signal)
+  const problem = imageProblem(image, found)
+  if (problem) throw new Error(`"# syntax=${image}": ${problem}`)
+  const [failure] = found
+    ? []
+    : await pullBaseImages(socket, [image], { loginFor: spec.loginFor, isBuildKit: true }, signal)
+  if (failure === undefined) return image
+  if (!isOfficial)
+    throw new Error(`${failure}; correct the line "# syntax=", or pull the image on the server`)
+  note(`warning: ${failure}; the engine's own parser reads the file instead`)
+  return undefined
 }
 
 /**

@@ -6,12 +6,14 @@ const platformArgument = /\$\{?(BUILD|TARGET)(PLATFORM|OS|ARCH|VARIANT)\b/
 /** Whether Docker's classic builder would reject an instruction. */
 export const needsBuildKit = ({ hasHeredoc, keyword, flags, words }: Instruction): boolean =>
   hasHeredoc ||
+  (keyword === "HEALTHCHECK" && flags.some((flag) => flag.startsWith("--start-interval"))) ||
+  (!["RUN", "CMD", "ENTRYPOINT", "HEALTHCHECK"].includes(keyword) &&
+    words.some((word) => /\$\{\w+[-+#%/]/.test(word))) ||
   (["FROM", "ARG"].includes(keyword) && [...flags, ...words].some((word) => platformArgument.test(word))) ||
   (["RUN", "COPY", "ADD"].includes(keyword) && flags.some((flag) => !/^--(from|chown)=/.test(flag)))
 
 /**
- * Disables `# syntax=`, which would run an image of the repository's choice as the Dockerfile's interpreter,
- * beyond the checks of `checkIsolation`. A plain comment ends the directives.
+ * Disables `# syntax=` in every form that BuildKit accepts. A plain comment ends the directives.
  */
 export function withBuiltInSyntax(dockerfile: string): string {
   if (/^(FROM|ARG)\s|^#[\w ,.'-]*\r?\n/.test(dockerfile)) return dockerfile
@@ -40,7 +42,7 @@ export function traceReader(): (base64: string) => Buffer {
 }
 
 /** The strings or messages with this number in a protocol buffer that has no fixed-size fields. */
-function fields(message: Buffer, number: number): readonly Buffer[] {
+export function fields(message: Buffer, number: number): readonly Buffer[] {
   const found: Buffer[] = []
   let at = 0
   const varint = (): number => {

@@ -1,4 +1,4 @@
-import { type IncomingMessage, request } from "node:http"
+import { type IncomingMessage, type OutgoingHttpHeaders, request } from "node:http"
 import { type Duplex, PassThrough, pipeline, type Readable } from "node:stream"
 import { text as textOf } from "node:stream/consumers"
 
@@ -64,6 +64,7 @@ export function upgrade(
   endpoint: string,
   signal: AbortSignal,
   body?: unknown,
+  more: OutgoingHttpHeaders = {},
 ): Promise<Duplex> {
   const path = `/v${agreed.get(socketPath) ?? ours}${endpoint}`
   const headers = {
@@ -71,6 +72,7 @@ export function upgrade(
     connection: "Upgrade",
     upgrade: "tcp",
     ...(body !== undefined && { "content-type": "application/json" }),
+    ...more,
   }
   return new Promise((resolve, reject) => {
     const pending = request({ socketPath, method: "POST", path, headers, agent: false })

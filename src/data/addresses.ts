@@ -22,8 +22,10 @@ export type Address = Readonly<Record<Exclude<ConnectionPart, "url">, string>> &
   readonly searchPath: string | undefined
   /** Identifies Immunity's own sessions on the server. */
   readonly applicationName?: string | undefined
-  /** The declared service that has the database. */
-  readonly service?: { readonly name: string; readonly programs: Programs } | undefined
+  /** The declared service that has the database. One from a Compose file has its own login, and may have further roles. */
+  readonly service?:
+    | { readonly name: string; readonly programs: Programs; readonly isFromCompose?: boolean }
+    | undefined
 }
 
 /** A `file` is one that the program reads. */

@@ -3,12 +3,12 @@ import { configVariables } from "../agent/instances/config-variables.ts"
 import type { DataJobContext } from "../agent/jobs/data-jobs.ts"
 import { listOf } from "../core/model/format-numbers.ts"
 import type { AppName } from "../core/model/ids.ts"
-import { serviceLogin } from "../core/model/services.ts"
 import type { InstanceSpec } from "../core/state/effects.ts"
 import { errorText } from "../lib/error-text.ts"
 import { familyOf } from "../preflight/throwaway/declared-services.ts"
 import type { ServerAccess } from "../preflight/throwaway/lend-artifact.ts"
 import { type Address, type Addresses, addressesIn } from "./addresses.ts"
+import { containerVariables, withoutOwnAddresses } from "./container-variables.ts"
 import { type DataFile, listDataFiles } from "./data-files.ts"
 import { databasesOf, type LiveService, liveServices } from "./declared-databases.ts"
 import type { Database } from "./engines/database.ts"
@@ -40,6 +40,7 @@ export function variablesOf({
   run,
   configuration,
 }: Pick<InstanceSpec, "run" | "configuration">): Readonly<Record<string, string>> {
+  if (run.compose) return withoutOwnAddresses({ run }, containerVariables({ run, configuration }))
   const declared = (run.services ?? []).flatMap(({ variables }) => Object.keys(variables))
   return Object.fromEntries(
     Object.entries({ ...run.env, ...configVariables(configuration) }).filter(
@@ -105,7 +106,7 @@ function namesOf(
   all: readonly LiveDatabase[],
 ): { readonly name: string; readonly copyName: string } {
   const plainName = ({ database, address: { service, variable } }: LiveDatabase): string =>
-    !service ? database : database === serviceLogin ? service.name : variable
+    !service ? database : variable.includes("/") ? variable : service.name
   const { database, address } = live
   const namesakes = all.filter((one) => plainName(one) === plainName(live))
   if (address.service) return { name: plainName(live), copyName: database }

@@ -5,6 +5,8 @@ import type { AgentService } from "../ports/agent.ts"
 export class MemoryServices {
   /** While it is set, every service that should run has failed for this reason. */
   problem: string | undefined
+  /** While it is set, no release can use a Compose service as it runs. */
+  conflict: { readonly because: string; readonly advice: string } | undefined
   /** Of the storage that waits for the control plane, and of the storage in use. They are those of the region `prod`. */
   offered: DataProof | undefined
   proof: DataProof | undefined
@@ -13,7 +15,7 @@ export class MemoryServices {
     { readonly app: string; readonly spec: ServiceSpec; readonly running: ServiceSpec }
   >()
 
-  apply(app: string, spec: ServiceSpec): void {
+  apply(app: string, { inputs: _, ...spec }: ServiceSpec): void {
     const id = serviceId(app, spec)
     const before = this.#services.get(id)?.running
     const running =
@@ -39,6 +41,7 @@ export class MemoryServices {
     return [...this.#services.values()].map(({ app, spec, running: { definition } }) => ({
       ...{ app, spec, problem, port: 61_200, version: `${definition.version ?? 17}.1` },
       ...(spec.region === "prod" && { proof, offered }),
+      ...(spec.source && { compared: { release: spec.source.release, conflict: this.conflict } }),
       state: spec.state === "stopped" ? "stopped" : problem ? "failed" : "ready",
       isCurrent: sameDefinition(definition, spec.definition),
     }))

@@ -259,6 +259,9 @@ export const describeService = ({ engine, version, image = "" }: ServiceDefiniti
     ? `${serviceEngines[engine].title} ${version ?? ""}`.trim()
     : image.replace(/^docker\.io\/(library\/)?/, "")
 
+export const declaringFile = ({ compose }: ServiceDefinition): string =>
+  compose ? "the Compose file" : "immunity.yaml"
+
 /** Names its log and its container. No instance has a dot in its ID. */
 export const serviceId = (app: string, { region, name }: Pick<ServiceSpec, "region" | "name">): string =>
   `${app}.${region}.${name}`

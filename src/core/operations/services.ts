@@ -11,9 +11,16 @@ import {
 import type { Application } from "../state/application.ts"
 import type { Effect } from "../state/effects.ts"
 import type { Command, ServerFacts } from "../state/input.ts"
-import { activeIn, servedIn } from "../state/places.ts"
+import { activeIn } from "../state/places.ts"
 import { queueHaltOf, type Rollout, regionPolicy } from "../state/rollout.ts"
-import { declarationIn, isInUse, serviceIn, serviceSpecOf, servicesOf } from "../state/service-usage.ts"
+import {
+  declarationIn,
+  isInUse,
+  releaseToApply,
+  serviceIn,
+  serviceSpecOf,
+  servicesOf,
+} from "../state/service-usage.ts"
 import type { RegionService, ServiceKey, ServiceReport } from "../state/services.ts"
 import { observeStorage } from "./switch-data.ts"
 
@@ -85,8 +92,7 @@ export function applyService(
       `a rollout or a release command is in progress, and could fail while ${name} restarts; wait for it to end`,
     )
   const queued = active?.phase.name === "queued" ? active : undefined
-  const candidates = [queued ? undefined : servedIn(state, region), active && state.releases[active.release]]
-  const release = candidates.find((one) => declarationIn(one, service))
+  const release = releaseToApply(state, service)
   const [declared, named] = [declarationIn(release, service), { region: regionName, name }]
   if (!release || !declared) {
     draft.add({ type: "service-retired", ...named }, reason)
@@ -114,7 +120,10 @@ export const serviceEffects = (app: Application): readonly Effect[] =>
   (app.services ?? []).map((service) => ({ kind: "apply-service", service: serviceSpecOf(app, service) }))
 
 /** Whether a server needs no command for this spec. One that cannot run services gets none. */
-export function hasReceived(all: readonly ServiceFacts[] | undefined, spec: ServiceSpec): boolean {
+export function hasReceived(
+  all: readonly ServiceFacts[] | undefined,
+  { inputs: _, ...spec }: ServiceSpec,
+): boolean {
   const facts = factsOf(all, spec)
   return facts
     ? canonicalJson(facts.spec) === canonicalJson(spec)
@@ -153,7 +162,7 @@ function reportOf(all: readonly ServiceFacts[] | undefined, spec: ServiceSpec): 
   const facts = factsOf(all, spec)
   if (facts?.state === "unknown") return undefined
   if (facts) {
-    const { state, problem, version, port } = facts
+    const { state, problem, version, port, compared } = facts
     const isSame =
       facts.spec.appliedAt === spec.appliedAt && sameDefinition(facts.spec.definition, spec.definition)
     return {
@@ -162,6 +171,7 @@ function reportOf(all: readonly ServiceFacts[] | undefined, spec: ServiceSpec): 
       port,
       ...(version && { version }),
       ...(isSame && problem && { problem }),
+      ...(compared && { compared }),
     }
   }
   if (spec.state !== "running") return { state: "stopped", isCurrent: false }
@@ -170,12 +180,26 @@ function reportOf(all: readonly ServiceFacts[] | undefined, spec: ServiceSpec): 
   return { state: "failed", isCurrent: false, problem }
 }
 
-function isNews({ report: known }: RegionService, report: ServiceReport, { at }: Draft): boolean {
+function isNews(service: RegionService, report: ServiceReport, { at, state }: Draft): boolean {
+  const known = service.report
   const essence = ({ state, isCurrent, version, port, problem }: ServiceReport): string =>
     (state === "ready" ? [state, isCurrent, version, port, !problem] : [state, !problem]).join()
   return (
     !known ||
     essence(known) !== essence(report) ||
+    hasNewComparison(service, report, state) ||
     (known.problem !== report.problem && at - known.at >= problemRefresh)
   )
+}
+
+/** Only a queued rollout waits for one. */
+function hasNewComparison(
+  { region: name, report: known }: RegionService,
+  { compared }: ServiceReport,
+  app: Application,
+): boolean {
+  const region = app.regions.find((one) => one.name === name)
+  const active = region && activeIn(app, region)
+  const isAwaited = active?.phase.name === "queued" && active.release === compared?.release
+  return isAwaited && canonicalJson({ compared }) !== canonicalJson({ compared: known?.compared })
 }

@@ -2,6 +2,7 @@ import { commitOf } from "../model/configuration.ts"
 import { type RegionName, type ReleaseId, shortCommit } from "../model/ids.ts"
 import {
   addressVariables,
+  declaringFile,
   describeService,
   imageOf,
   isVersionOf,
@@ -60,7 +61,12 @@ function waitFor(app: Application, rollout: Rollout, declared: ServicePolicy): S
   if (!service) return undefined
   if (isSwitching(service)) return { because: `the data of the service ${service.name} is being replaced` }
   const change = isNewCommit(app, rollout) ? storageChange(app, service, declared.definition) : undefined
-  return change ?? unreadiness(app, rollout, service, declared) ?? takeover(app, rollout, service, declared)
+  return (
+    change ??
+    unreadiness(app, rollout, service, declared) ??
+    conflict(rollout, service, declared) ??
+    takeover(app, rollout, service, declared)
+  )
 }
 
 /** Says that the newest commit changes a service, if that commit is still on its way to the service's region. */
@@ -114,6 +120,7 @@ function storageChange(
       advice:
         "The new kind cannot read the data. Push a commit that keeps the service, or that gives the new one another name.",
     }
+  const move = `To move the data, an administrator runs on its server: ${command("apply")} && immunity maintenance on ${app.app} --stop --region ${service.region} && ${command("export", file)} && ${command("import", file)} && immunity maintenance off ${app.app} --region ${service.region}. The present storage is kept. ${orRevert}`
   if (
     next.engine &&
     next.version &&
@@ -121,11 +128,14 @@ function storageChange(
     next.version !== present.version &&
     !isVersionOf(version, majorOf(next.engine, next.version))
   )
-    return {
-      because,
-      advice: `Another major version cannot use its storage. To move the data, an administrator runs on its server: ${command("apply")} && immunity maintenance on ${app.app} --stop --region ${service.region} && ${command("export", file)} && ${command("import", file)} && immunity maintenance off ${app.app} --region ${service.region}. The present storage is kept. ${orRevert}`,
-    }
+    return { because, advice: `Another major version cannot use its storage. ${move}` }
+  const relocated =
+    !present.compose !== !next.compose &&
+    `it moves the service ${name} from ${declaringFile(present)} to ${declaringFile(next)}`
+  if (relocated && next.engine)
+    return { because: relocated, advice: `Its storage and its login differ there. ${move}` }
   const advice = `An administrator checks that the service can use its data afterwards, takes a backup, and restarts it with: ${command("apply")}. ${orRevert}`
+  if (relocated) return { because: relocated, advice }
   if (lineOf(present) !== lineOf(next)) return { because, advice }
   if (present.port !== next.port || present.volumes.join() !== next.volumes.join())
     return {
@@ -155,8 +165,21 @@ function unreadiness(
   const continues = "The rollout continues when that is resolved."
   return {
     because: `the service ${name} ${report.state === "ready" ? "does not run as declared" : "is not available"}: ${report.problem}`,
-    advice: hasData ? continues : `${continues} ${externalAdvice(app, rollout, declared)}`,
+    advice:
+      hasData || declared.container ? continues : `${continues} ${externalAdvice(app, rollout, declared)}`,
   }
+}
+
+/** Only its agent can tell whether a Compose service has the login and the names that a release expects. */
+function conflict(
+  { release }: Rollout,
+  { name, definition, report }: RegionService,
+  { container }: ServicePolicy,
+): ServiceWait | undefined {
+  if (!container || !definition.compose) return undefined
+  return report?.compared?.release === release
+    ? report.compared.conflict
+    : { because: `the settings of the service ${name} are being compared with it` }
 }
 
 /** Users would lose sight of their data if a variable led to another database from now on. */
@@ -199,7 +222,9 @@ const servingBefore = ({ releases, rollouts }: Application, { from = 0 }: Rollou
 const orRevert = "Otherwise, push a commit that undoes the change."
 
 const externalAdvice = ({ app }: Application, { region }: Rollout, declared: ServicePolicy): string =>
-  `To use an external server instead, set its address: immunity config set ${app} --secret ${addressVariables(declared)[0]} --region ${region}`
+  declared.container
+    ? `To use an external server instead, give ${declared.container.name} the role none.`
+    : `To use an external server instead, set its address: immunity config set ${app} --secret ${addressVariables(declared)[0]} --region ${region}`
 
 export const commandsFor =
   ({ app }: Application, { name, region }: RegionService) =>

@@ -1,8 +1,8 @@
 import type { RegionName } from "../model/ids.ts"
-import { addressVariables, type ServicePolicy, type ServiceSpec } from "../model/services.ts"
+import { addressVariables, namesOf, type ServicePolicy, type ServiceSpec } from "../model/services.ts"
 import type { Application, Release } from "./application.ts"
 import { deliveredValues } from "./delivered-values.ts"
-import { poolsIn, releasesIn } from "./places.ts"
+import { activeIn, poolsIn, releasesIn, servedIn } from "./places.ts"
 import type { RegionService, ServiceKey } from "./services.ts"
 
 export const serviceIn = (
@@ -43,6 +43,33 @@ export function isInUse(app: Application, service: ServiceKey): boolean {
   return releases.some((id) => declarationIn(app.releases[id], service))
 }
 
+/** The release that a service is made to follow: the region's queued one, or else its serving one, or else its canary. */
+export function releaseToApply(app: Application, service: ServiceKey): Release | undefined {
+  const region = app.regions.find(({ name }) => name === service.region)
+  const active = region && activeIn(app, region)
+  const serving = region && active?.phase.name !== "queued" ? servedIn(app, region) : undefined
+  return [serving, active && app.releases[active.release]].find((one) => declarationIn(one, service))
+}
+
+/** The values of a Compose service stay in its release, where they are sealed. */
+function sourceOf(app: Application, service: ServiceKey): Pick<ServiceSpec, "source" | "inputs"> {
+  const release = releaseToApply(app, service)
+  const container = declarationIn(release, service)?.container
+  if (!release || !container) return {}
+  const { id, digest, policy, configuration } = release
+  const others = servicesOf(release, service.region).filter(({ name }) => name !== service.name)
+  const host = policy.regions.find(({ name }) => name === service.region)?.mainHost
+  return {
+    source: { release: id, digest },
+    inputs: {
+      container,
+      env: { ...(host !== undefined && { IMMUNITY_HOST: host }), ...policy.run.env },
+      configuration: { version: configuration.version, values: deliveredValues(release, service.region) },
+      takenNames: others.flatMap(namesOf),
+    },
+  }
+}
+
 /** The one place that decides whether a service runs. */
 export function serviceSpecOf(
   app: Application,
@@ -53,7 +80,11 @@ export function serviceSpecOf(
     step: dataSwitch.step,
     message: dataSwitch.message,
   }
-  const service = { ...rest, ...(progress && { dataSwitch: progress }) }
+  const service = {
+    ...rest,
+    ...(progress && { dataSwitch: progress }),
+    ...(rest.definition.compose && sourceOf(app, rest)),
+  }
   const { from, step = "stopping" } = app.regionMove ?? {}
   if (from === service.region && (step === "moving" || step === "undoing"))
     return { ...service, state: "stopped" }

@@ -1,4 +1,5 @@
 // Starts the release that served production on the restored data, where it can reach neither the network nor live data.
+
 import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs"
 import { chmod, mkdir, rename, rm, writeFile } from "node:fs/promises"
 import { dirname, join, resolve } from "node:path"
@@ -38,6 +39,7 @@ import { addressesIn } from "../addresses.ts"
 import { withinFreeSpace } from "../disk.ts"
 import { engines } from "../engines/index.ts"
 import { dataHomeOf, variablesOf } from "../find-databases.ts"
+import { filesIn } from "../services/compose/mounted-files.ts"
 import { homeOf, readRecord, readStorage, storageIn } from "../services/records.ts"
 import { loadPages } from "./load-pages.ts"
 import { type Rebuilt, removeRebuilt } from "./rebuild.ts"
@@ -253,13 +255,20 @@ async function moveServices(
     const home = homeOf(restored, app, { region, name: service.name })
     const [record, storage] = [await readRecord(home), await readStorage(storageIn(home))]
     if (!record || !storage) throw new Error(`the service ${service.name} was restored without its records`)
-    const { definition, software } = storage
+    const { definition, software, container } = storage
     const data = join(dir, "services", service.name, "data")
     await move(join(storageIn(home), "data"), data)
     // Any user may write to the folders of a container, so the folder above keeps them out.
     await chmod(dirname(data), software.kind === "image" ? 0o700 : 0o711)
     const port = software.kind === "image" ? definition.port : record.port
-    declared.push({ ...service, definition, software, stored: { data, password: record.password, port } })
+    const applied = container && { container, files: filesIn(data, container) }
+    declared.push({
+      ...service,
+      definition,
+      software,
+      applied,
+      stored: { data, password: record.password, port },
+    })
   }
   return declared
 }

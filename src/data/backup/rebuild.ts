@@ -50,7 +50,7 @@ export async function rebuild(
   const databases = await restoreFolders(transfer, manifest.folders, files)
   if (!isTest) await chmod(join(transfer.agentDir, "data"), 0o711)
   await restoreArtifacts(transfer, manifest.artifacts, restic, isTest)
-  const services = await restoreServices(transfer, manifest.services, snapshot.name)
+  const services = await restoreServices(transfer, manifest.services, snapshot.name, manifest.artifacts)
   return { root, manifest, apps, parts: [...services, ...databases], gaps: transfer.gaps }
 }
 

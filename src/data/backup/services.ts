@@ -3,9 +3,10 @@ import { mkdir, open, rename, rm, writeFile } from "node:fs/promises"
 import { join, relative } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import type { RestoredPart } from "../../core/model/backups.ts"
-import { type DataProof, serviceLogin } from "../../core/model/services.ts"
+import type { DataProof } from "../../core/model/services.ts"
 import { serverPath } from "../../installation/folders.ts"
 import { givingWay } from "../engines/postgresql/dump.ts"
+import { copyReadable, filesIn, provenanceOf } from "../services/compose/mounted-files.ts"
 import { saveLayer } from "../services/layer.ts"
 import { probe } from "../services/probe.ts"
 import {
@@ -13,6 +14,7 @@ import {
   deletionMarkIn,
   incomingIn,
   type LocalService,
+  loginOf,
   readRecord,
   type ServiceRecord,
   type Storage,
@@ -23,6 +25,7 @@ import type { StoredService } from "../services/runtime.ts"
 import { adoptIncoming, runtimeOf, storedService } from "../services/storage.ts"
 import { dumpService, importDump } from "../services/transfer.ts"
 import { outputOf, startTool } from "../tool.ts"
+import type { SavedArtifact } from "./artifacts.ts"
 import { tarInContainer } from "./container-files.ts"
 import { creating, type Transfer, tryPart, writeGently } from "./parts.ts"
 import { watchForStall } from "./stall.ts"
@@ -37,6 +40,9 @@ const startTimeoutMs = 60_000
 
 const fileOf = ({ staged }: Transfer, { app, spec }: ServiceRecord, kind: Data["kind"]): string =>
   join(staged, "services", app, spec.region, `${spec.name}.${kind === "dump" ? "dump" : "tar"}`)
+
+/** The files that a Compose service mounts, beside its dump. */
+const mountedBeside = (dump: string): string => `${dump}.files`
 
 const tool = (signal: AbortSignal, ...argv: readonly string[]): Promise<string> =>
   outputOf(startTool(argv, { env: { PATH: serverPath() }, signal }))
@@ -77,6 +83,8 @@ async function saveData(
     await dump(stored, file, AbortSignal.any([signal, stall.signal])).catch((error: unknown) => {
       throw stall.signal.reason ?? error
     })
+    if (storage.container)
+      await copyReadable(filesIn(join(folder, "data"), storage.container), mountedBeside(file))
     return { kind: "dump", storage }
   }
   const [data, copy] = [join(folder, "data"), fileOf(transfer, record, "files")]
@@ -97,9 +105,14 @@ async function dump(service: StoredService, file: string, signal: AbortSignal): 
     await setTimeout(1_000, undefined, { signal })
   if (service.storage.definition.engine !== "postgresql")
     return writeGently(file, dumpService(service, signal), signal)
-  const { port, password } = service.record
+  const runtime = runtimeOf(service)
+  await runtime.isRunning()
+  // Without a published port, only the agent would forward one, and a backup must not need the agent.
+  const [host, port] = runtime.unpublishedAt
+    ? [runtime.unpublishedAt, service.storage.definition.port]
+    : ["127.0.0.1", service.record.port]
   const address = {
-    ...{ host: "127.0.0.1", port: String(port), user: serviceLogin, password, database: serviceLogin },
+    ...{ host, port: String(port), ...loginOf(service.record, service.storage) },
     ...{ variable: "", sslMode: "disable", rootCertificate: undefined, searchPath: undefined },
   }
   return givingWay(address, signal, ({ applicationName }, limit) =>
@@ -114,6 +127,7 @@ export async function restoreServices(
   transfer: Transfer,
   saved: readonly SavedService[],
   backup: string,
+  releases: readonly SavedArtifact[] = [],
 ): Promise<readonly RestoredPart[]> {
   const { agentDir, engine } = transfer
   const cause: Cause = { operation: "recovery", source: backup }
@@ -121,7 +135,11 @@ export async function restoreServices(
   for (const { record, data } of saved) {
     const label = `service ${record.spec.name} in ${record.spec.region}`
     await tryPart(transfer, record.app, label, async (signal) => {
-      const service = await createRecord({ agentDir, engine }, record.app, record.spec, record.password)
+      const restored = await withRestoredRelease(record, agentDir, releases)
+      const service = await createRecord({ agentDir, engine }, record.app, record.spec, ({ port }) => ({
+        ...restored,
+        port,
+      }))
       if (!data) return
       if (data.kind === "deleted") return writeFile(deletionMarkIn(service.home), "")
       const file = fileOf(transfer, record, data.kind)
@@ -133,6 +151,20 @@ export async function restoreServices(
     })
   }
   return parts
+}
+
+/** A backup has only the releases that have served, so another one may have to provide the image of a service. */
+async function withRestoredRelease(
+  record: ServiceRecord,
+  agentDir: string,
+  releases: readonly SavedArtifact[],
+): Promise<ServiceRecord> {
+  const { wanted, app } = record
+  if (!wanted) return record
+  for (const { digest } of [wanted, ...releases.filter((one) => one.app === app)])
+    if (await provenanceOf(agentDir, digest).catch(() => undefined))
+      return { ...record, wanted: { ...wanted, digest } }
+  return record
 }
 
 /** The dump belongs to the definition that was in effect, even if the record has a later one. */
@@ -148,9 +180,10 @@ async function load(
   await using input = await open(file)
   await importDump(
     { ...service, record: { ...service.record, spec } },
-    { dump: input.createReadStream(), origin, cause },
+    { dump: input.createReadStream(), origin, savedFiles: mountedBeside(file), cause },
     signal,
   )
+  await rm(mountedBeside(file), { recursive: true, force: true })
 }
 
 async function unpack(

@@ -1,9 +1,11 @@
 // Recovers the newest backup into a throwaway folder, and starts its applications there.
+
 import { join } from "node:path"
 import { type BackupGap, type BackupHistory, gapsOf } from "../../core/model/backups.ts"
 import { agentFolderMode, makeFolder } from "../../installation/folders.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { throwawayFolder } from "../../preflight/throwaway/folder.ts"
+import { removePrivateServers } from "../services/compose/private-servers.ts"
 import { checkApplication } from "./check-application.ts"
 import { giveWay } from "./give-way.ts"
 import { rebuild, removeRebuilt } from "./rebuild.ts"
@@ -42,6 +44,8 @@ async function restoreNewest(server: BackupServer, history: BackupHistory): Prom
   if (!newest || newest.at < (history.newestAt ?? 0))
     throw new Error("the destination lacks this server's latest backup; run: immunity backup now")
   const parent = join(agentDir, "backup-test")
+  // An earlier test may have been killed while it loaded a dump.
+  await removePrivateServers(server).catch(() => undefined)
   await removeRebuilt(server, parent)
   makeFolder(parent, agentFolderMode())
   await using _gently = giveWay(parent)

@@ -1,5 +1,6 @@
 import type { ServiceAddress } from "../../core/model/services.ts"
 import type { ExpectedTable } from "../proof.ts"
+import type { OfficialImage } from "./official-image.ts"
 
 /** Everything that Immunity knows about a kind of database server, besides its row of names and versions in the core. */
 export type Engine = {
@@ -26,13 +27,20 @@ export type Engine = {
     readonly refusedLogin: RegExp
   }
   readonly scripts: Scripts
+  readonly officialImage: OfficialImage
   /** Throws unless the file is a complete dump. */
-  readonly readDump: (file: string, signal: AbortSignal) => Promise<Dump>
+  readonly readDump: (file: string, signal: AbortSignal, own?: OwnNames) => Promise<Dump>
   /** The command that makes a dump which loads. */
   readonly dumpCommand: string
   /** How `scripts` run in a throwaway environment: `args` give up durability for speed, and `client` runs SQL. */
   readonly withoutDurability?: { readonly args: string; readonly client: string }
 } & DisposableServer
+
+/** The administrator and the application's database of the server that loads a dump. The default is `serviceLogin`. */
+export type OwnNames = Pick<ServiceAddress, "user" | "database"> & {
+  /** Those of the storage that is being replaced, whose dump is the service's own too. */
+  readonly former?: OwnNames | undefined
+}
 
 /** The contents of a file to import. The tables of a dump that names no database are in the application's. */
 export type Dump = {

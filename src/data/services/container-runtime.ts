@@ -1,11 +1,10 @@
 import { existsSync } from "node:fs"
 import { chmod, mkdir, readdir } from "node:fs/promises"
 import { join } from "node:path"
-import type {
-  ServiceContainerSpec,
-  ServiceContainers,
-} from "../../providers/containers/service-containers.ts"
+import type { ServiceContainerSpec } from "../../providers/containers/service-body.ts"
+import type { ServiceContainers } from "../../providers/containers/service-containers.ts"
 import { EngineRefused } from "../../providers/containers/wire.ts"
+import { engineOf } from "../engines/index.ts"
 import { importFile, lockStorage } from "../engines/shell.ts"
 import { containerOf, containersOf, networkOf, nobody } from "./containers.ts"
 import { expectNewContainer, fillContainer, saveLayer } from "./layer.ts"
@@ -15,7 +14,6 @@ import {
   type Runtime,
   type StoredService,
   scriptFailure,
-  scriptsOf,
   settingsOf,
   stopGraceMs,
 } from "./runtime.ts"
@@ -37,7 +35,7 @@ export class ContainerRuntime implements Runtime {
   }
 
   async create(signal: AbortSignal): Promise<void> {
-    const scripts = scriptsOf(this.#service.storage)
+    const scripts = engineOf(this.#service.storage.definition)?.scripts
     if (!scripts) return
     const data = join(this.#service.folder, "data")
     await this.runAlone(`${scripts.initialize}\n${scripts.populate}\n: >created`, signal)
@@ -66,33 +64,18 @@ export class ContainerRuntime implements Runtime {
     return this.#unpublishedAt
   }
 
-  /** An image without an engine keeps its container, because it may have written outside of its volumes. */
-  async start(): Promise<void> {
+  start(): Promise<void> {
     const { storage, record } = this.#service
-    const [containers, scripts] = [await containersOf(this.#service), scriptsOf(storage)]
-    const network = networkOf(this.#service)
-    if (scripts || (await containers.find(this.#name))?.revision !== storage.id) {
-      await containers.remove(this.#name, stopGraceMs)
-      if (!scripts) await expectNewContainer(this.#service)
-      await containers.create(this.#name, storage.id, {
-        ...(scripts
-          ? { ...this.#engineSpec(`${lockStorage}\n${scripts.serve}`), stopSignal: scripts.stopSignal }
-          : await this.#imageSpec()),
-        network,
-        published: (await this.#isPublished(containers))
-          ? { inside: storage.definition.port, outside: record.port }
-          : undefined,
-      })
-    } else await containers.network(network.name)
-    await fillContainer(this.#service)
-    await containers.start(this.#name).catch(async (error: unknown) => {
-      // Docker can never start a container whose network was pruned, so the next attempt needs a new one.
-      if (error instanceof EngineRefused && error.status === 404) {
-        await saveLayer(this.#service, AbortSignal.timeout(3_600_000))
-        await containers.remove(this.#name, 0)
-      }
-      throw error
-    })
+    const scripts = engineOf(storage.definition)?.scripts
+    return startContainer(this.#service, async (containers) => ({
+      ...(scripts
+        ? { ...this.#engineSpec(`${lockStorage}\n${scripts.serve}`), stopSignal: scripts.stopSignal }
+        : await this.#imageSpec()),
+      network: networkOf(this.#service),
+      published: (await this.#isPublished(containers))
+        ? { inside: storage.definition.port, outside: record.port }
+        : undefined,
+    }))
   }
 
   /**
@@ -154,4 +137,27 @@ export class ContainerRuntime implements Runtime {
     for (const { source } of mounts) if (await mkdir(source, { recursive: true })) await chmod(source, 0o777)
     return { image: this.#image.id, ...settingsOf(this.#service), mounts }
   }
+}
+
+/** An image without an engine keeps its container, because it may have written outside of its volumes. */
+export async function startContainer(
+  service: StoredService,
+  specOf: (containers: ServiceContainers) => Promise<ServiceContainerSpec>,
+): Promise<void> {
+  const [containers, name] = [await containersOf(service), containerOf(service)]
+  const { id, definition } = service.storage
+  if (definition.engine || (await containers.find(name))?.revision !== id) {
+    await containers.remove(name, stopGraceMs)
+    if (!definition.engine) await expectNewContainer(service)
+    await containers.create(name, id, await specOf(containers))
+  } else await containers.network(networkOf(service).name)
+  await fillContainer(service)
+  await containers.start(name).catch(async (error: unknown) => {
+    // Docker can never start a container whose network was pruned, so the next attempt needs a new one.
+    if (error instanceof EngineRefused && error.status === 404) {
+      await saveLayer(service, AbortSignal.timeout(3_600_000))
+      await containers.remove(name, 0)
+    }
+    throw error
+  })
 }

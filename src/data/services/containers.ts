@@ -14,9 +14,9 @@ export const containerOf = ({ record }: LocalService): string => serviceId(recor
 /** The services and the instances of a region share one network. */
 export const networkOf = ({
   record: { app, spec },
-}: LocalService): { readonly name: string; readonly alias: string } => ({
+}: LocalService): { readonly name: string; readonly aliases: readonly string[] } => ({
   name: `${app}.${spec.region}`,
-  alias: spec.name,
+  aliases: [spec.name],
 })
 
 /** Every official image has this user. */

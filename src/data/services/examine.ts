@@ -1,16 +1,15 @@
 import { constants } from "node:fs"
 import { readFile, rm } from "node:fs/promises"
 import { join } from "node:path"
-import type { Scripts } from "../engines/engine.ts"
 import { lockStorage, reportFile } from "../engines/shell.ts"
 import { type Inventory, readInventory } from "../proof.ts"
-import type { Runtime } from "./runtime.ts"
+import type { ClientScripts, Runtime } from "./runtime.ts"
 
 /** What the application's login finds in a folder of storage whose server is not running. */
 export async function examine(
   folder: string,
   runtime: Runtime,
-  scripts: Scripts,
+  scripts: ClientScripts,
   signal: AbortSignal,
 ): Promise<Inventory> {
   const file = join(folder, "data", reportFile)

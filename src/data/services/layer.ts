@@ -5,6 +5,7 @@ import { createReadStream, existsSync } from "node:fs"
 import { mkdir, open, readdir, rename, rm, writeFile } from "node:fs/promises"
 import { join, posix } from "node:path"
 import { listOf } from "../../core/model/format-numbers.ts"
+import { declaringFile } from "../../core/model/services.ts"
 import { readJson } from "../../lib/atomic-file.ts"
 import { ancestors, isWithin } from "../../lib/file-trees.ts"
 import {
@@ -38,7 +39,11 @@ async function findInLayer(
   const found = await (await containersOf(service)).layer(containerOf(service), signal)
   if (found?.revision !== service.storage.id) return undefined
   const { changes, createdAt, factsOf } = found
-  const mounted = volumesOf(service)
+  const mounted = [
+    ...volumesOf(service),
+    ...(service.storage.container?.mounts.flatMap(({ kind, target }) => (kind === "data" ? [] : target)) ??
+      []),
+  ]
   const layer = {
     changes,
     mounted,
@@ -77,7 +82,7 @@ export async function layerWarning(service: StoredService, signal: AbortSignal):
       recognized.some((one) => isWithin(one, [path]) || isWithin(path, [one])),
   )
   return paths.length > 0
-    ? `it has files in ${listOf(paths)}, outside its volumes, which are lost if Docker or Podman removes its container. Add their folder to its volumes in immunity.yaml; immunity services apply then moves them there`
+    ? `it has files in ${listOf(paths)}, outside its volumes, which are lost if Docker or Podman removes its container. Add their folder to its volumes in ${declaringFile(service.storage.definition)}; immunity services apply then moves them there`
     : undefined
 }
 

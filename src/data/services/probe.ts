@@ -1,6 +1,7 @@
 import { connect } from "node:net"
 import { buffer } from "node:stream/consumers"
 import { errorText } from "../../lib/error-text.ts"
+import { ComposeRuntime } from "./compose/runtime.ts"
 import { type StoredService, scriptsOf } from "./runtime.ts"
 import { runtimeOf } from "./storage.ts"
 
@@ -13,12 +14,16 @@ export const probeIntervalOf = ({ storage }: StoredService): number =>
 
 /** Why a running service cannot be used; undefined if it can. */
 export async function probe(service: StoredService, signal: AbortSignal): Promise<string | undefined> {
-  const scripts = scriptsOf(service.storage)
+  const [scripts, runtime] = [scriptsOf(service.storage), runtimeOf(service)]
+  const limit = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
+  // A database's own check may initiate a replica set, but it also passes on an entrypoint's temporary server.
+  const unhealthy =
+    runtime instanceof ComposeRuntime ? await runtime.checkHealth(limit).catch(errorText) : undefined
   if (!scripts)
     return (await acceptsConnections(service.record.port))
-      ? undefined
+      ? unhealthy
       : `nothing listens on its port ${service.storage.definition.port}`
-  const output = runtimeOf(service).run(
+  const output = runtime.run(
     `exec >&2; ${scripts.probe}`,
     AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
   )

@@ -1,13 +1,20 @@
 // The files of a service, in AGENT/services/APP/REGION/NAME. docs/internals/services.md describes them.
+
 import { randomBytes } from "node:crypto"
 import { globSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
 import type { AppName } from "../../core/model/ids.ts"
-import type { DataProof, ServiceDefinition, ServiceSpec } from "../../core/model/services.ts"
+import {
+  type DataProof,
+  type ServiceDefinition,
+  type ServiceSpec,
+  serviceLogin,
+} from "../../core/model/services.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { agentFolderMode, makeFolder } from "../../installation/folders.ts"
 import { readJson, writeAtomically } from "../../lib/atomic-file.ts"
 import { PortRange } from "../../lib/port-range.ts"
+import type { AppliedContainer, WantedContainer } from "./compose/settings.ts"
 
 /** What outlasts a replacement of the storage. */
 export type ServiceRecord = {
@@ -16,6 +23,10 @@ export type ServiceRecord = {
   readonly password: string
   /** On the server's loopback. It is also the ID of the user that runs a program for a root agent. */
   readonly port: number
+  /** For a service of a Compose file. */
+  readonly wanted?: WantedContainer | undefined
+  /** Every secret of the configuration that it has been offered, since its log may still have an old one. */
+  readonly secrets?: readonly string[] | undefined
 }
 
 /** `version` is that of the engine. */
@@ -27,8 +38,13 @@ export type Software = { readonly version?: string | undefined } & (
       readonly volumes: readonly string[]
       /** By volume: the earlier one whose folder it has taken over. */
       readonly storedAs?: Readonly<Record<string, string>> | undefined
+      /** For a service of a Compose file: the image's variables, and the name by which it can be pulled again. */
+      readonly env?: Readonly<Record<string, string>> | undefined
+      readonly pulledAs?: string | undefined
     }
 )
+
+export type ImageSoftware = Extract<Software, { kind: "image" }>
 
 /** Describes the data in a folder of storage, and how it is served. */
 export type Storage = {
@@ -37,6 +53,8 @@ export type Storage = {
   readonly definition: ServiceDefinition
   readonly appliedAt: Instant
   readonly software: Software
+  /** With `definition.compose`. */
+  readonly container?: AppliedContainer | undefined
   /** It was imported, or its server has been ready. */
   readonly hasData: boolean
   /** The application of this time was refused after the server had stopped for it, and is not tried again. */
@@ -57,6 +75,19 @@ export type ServiceServer = {
 
 /** A service on its server. */
 export type LocalService = ServiceServer & { readonly home: string; readonly record: ServiceRecord }
+
+/** The administrator of a service's engine. An image has created it from its own variables, or else Immunity has. */
+export function loginOf(
+  { password }: ServiceRecord,
+  storage: Storage | undefined,
+): Readonly<Record<"user" | "password" | "database", string>> {
+  const {
+    user = serviceLogin,
+    database = serviceLogin,
+    password: own = password,
+  } = storage?.container?.login ?? {}
+  return { user, password: own, database }
+}
 
 export const homeOf = (
   agentDir: string,
@@ -92,12 +123,12 @@ export const writeStorage = (folder: string, storage: Storage): Promise<void> =>
 /** Above the ports of outgoing connections. Distributions give no account one of these numbers. */
 const ports = new PortRange(61_200, 2_200)
 
-/** Gives a service its folder, its port and its password. */
+/** Gives a service its folder, its port and its password. `complete` may change the record before it is written. */
 export async function createRecord(
   server: ServiceServer,
   app: AppName,
   spec: ServiceSpec,
-  password: string = randomBytes(24).toString("hex"),
+  complete: (record: ServiceRecord) => ServiceRecord = (record) => record,
 ): Promise<LocalService> {
   const home = homeOf(server.agentDir, app, spec)
   if (await readRecord(home)) throw new Error(`${home} already holds a service`)
@@ -105,7 +136,7 @@ export async function createRecord(
     serviceHomes(server.agentDir).map((other) => readRecord(other).catch(() => undefined)),
   )
   const port = await ports.free("127.0.0.1", new Set(others.flatMap((other) => other?.port ?? [])))
-  const record = { app, spec, password, port }
+  const record = complete({ app, spec, password: randomBytes(24).toString("hex"), port })
   makeFolder(home, agentFolderMode())
   await writeRecord(home, record)
   return { ...server, home, record }

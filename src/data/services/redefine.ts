@@ -2,6 +2,8 @@ import { randomUUID } from "node:crypto"
 import { describeService, majorOf } from "../../core/model/services.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { expectedAgain, type Inventory, refutation, totalsOf } from "../proof.ts"
+import { imageFor } from "./compose/prepare.ts"
+import { redefinedFromCompose } from "./compose/redefine.ts"
 import { containersOf } from "./containers.ts"
 import { examine } from "./examine.ts"
 import { saveLayer } from "./layer.ts"
@@ -21,23 +23,30 @@ export async function redefined(
   signal: AbortSignal,
 ): Promise<Storage> {
   const { storage, record } = service
-  const { definition, appliedAt, name, region } = record.spec
-  const { kind, version } = storage.software
+  const { definition, appliedAt } = record.spec
+  const { kind } = storage.software
   if (storage.refusal?.appliedAt === appliedAt) throw new Error(storage.refusal.problem)
-  const advice = `On its server, move the data with immunity services export, and then immunity services import ${record.app} ${name} FILE --region ${region}`
-  const needsImport = new Error(
-    `${describeService(definition)} cannot use the storage of ${describeService({ ...storage.definition, version })}, which keeps running. ${advice}`,
-  )
   const wanted = withMajorOf(storage, definition)
   if (definition.engine !== storage.definition.engine || (definition.image && kind === "program"))
-    throw needsImport
-  if (wanted.version !== undefined && !canServe(storage, wanted)) throw needsImport
+    throw needsImport(service)
+  // An image's own entrypoint gives a database other folders and another login.
+  if (definition.engine && !definition.compose !== !storage.definition.compose) throw needsImport(service)
+  if (definition.compose) return redefinedFromCompose(service, stop, signal)
+  if (wanted.version !== undefined && !canServe(storage, wanted)) throw needsImport(service)
   const found = await findSoftware(service, wanted, { kinds: [kind], refreshes: true, signal })
-  if (!canServe(storage, found)) throw needsImport
+  if (!canServe(storage, found)) throw needsImport(service)
   const software = await withPresentVolumes(service, found)
   const next = {
     ...service,
-    storage: { ...storage, id: randomUUID(), definition, appliedAt, software, refusal: undefined },
+    storage: {
+      ...storage,
+      id: randomUUID(),
+      definition,
+      appliedAt,
+      software,
+      container: undefined,
+      refusal: undefined,
+    },
   }
   await stop()
   try {
@@ -45,17 +54,37 @@ export async function redefined(
     return isSameSoftware(storage.software, software) ? next.storage : await proved(service, next, signal)
   } catch (error) {
     signal.throwIfAborted()
-    const problem = `the previous software keeps running, because with ${describeService(definition)}, ${errorText(error)}. ${definition.engine ? advice : "Remove the cause, and apply the change again"}`
+    const problem = `the previous software keeps running, because with ${describeService(definition)}, ${errorText(error)}. ${definition.engine ? moveAdvice(service) : "Remove the cause, and apply the change again"}`
     await writeStorage(service.folder, { ...storage, refusal: { appliedAt, problem } })
     throw new Error(problem)
   }
+}
+
+export const moveAdvice = ({ record: { app, spec } }: StoredService): string =>
+  `On its server, move the data with immunity services export, and then immunity services import ${app} ${spec.name} FILE --region ${spec.region}`
+
+/** `found`: the version that the new image turned out to have. */
+export function needsImport(service: StoredService, found?: string): Error {
+  const { definition, software } = service.storage
+  const [next, present] = [
+    describeService(service.record.spec.definition),
+    describeService({ ...definition, version: software.version }),
+  ]
+  const versions = found ? ` The data needs version ${software.version}, and the image has ${found}.` : ""
+  return new Error(
+    `${next} cannot use the storage of ${present}, which keeps running.${versions} ${moveAdvice(service)}`,
+  )
 }
 
 const isSameSoftware = (a: Software, b: Software): boolean =>
   a.kind === "image" ? b.kind === "image" && a.id === b.id : b.kind === "program" && a.path === b.path
 
 /** Throws unless the new software finds the same rows in the stopped storage, and sorts them in the same way. */
-async function proved(present: StoredService, next: StoredService, signal: AbortSignal): Promise<Storage> {
+export async function proved(
+  present: StoredService,
+  next: StoredService,
+  signal: AbortSignal,
+): Promise<Storage> {
   const { storage } = next
   const [scripts, source] = [scriptsOf(storage), describeService(storage.definition)]
   const proof = { operation: "image", source, at: Date.now() } as const
@@ -71,19 +100,18 @@ async function proved(present: StoredService, next: StoredService, signal: Abort
   return { ...storage, proof: { ...proof, at: Date.now(), seen: totalsOf(after.tables), notes } }
 }
 
-const canServe = (
+export const canServe = (
   { definition: { engine }, software }: Storage,
   { version = "" }: Pick<Software, "version">,
 ): boolean => !engine || majorOf(engine, version) === majorOf(engine, software.version ?? "")
 
 /** Pulls the image again if it was pruned while its service was stopped. */
 export async function withImagePresent(service: StoredService, signal: AbortSignal): Promise<StoredService> {
-  const { software: before, definition } = service.storage
+  const { software: before, definition, container } = service.storage
   if (before.kind !== "image" || (await (await containersOf(service)).image(before.id))) return service
-  const found = await findSoftware(service, withMajorOf(service.storage, definition), {
-    kinds: ["image"],
-    signal,
-  })
+  const found = await (container
+    ? imageFor(service, container, { origin: service.storage }, signal, definition)
+    : findSoftware(service, withMajorOf(service.storage, definition), { kinds: ["image"], signal }))
   const software = await withPresentVolumes(service, found)
   if (!canServe(service.storage, software))
     throw new Error(

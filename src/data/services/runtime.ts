@@ -1,3 +1,4 @@
+import { SecretMask } from "../../agent/logs/secret-mask.ts"
 import { fillIn } from "../../core/model/services.ts"
 import type { Scripts } from "../engines/engine.ts"
 import { engineOf, serviceAddress } from "../engines/index.ts"
@@ -28,9 +29,17 @@ export type Runtime = {
 /** A database needs time to write its buffers. Killing it after that loses nothing, but slows its next start. */
 export const stopGraceMs = 60_000
 
+/** The scripts that do not depend on who starts the server. */
+export type ClientScripts = Omit<Scripts, "initialize" | "serve" | "stopSignal">
+
 /** Undefined for an image without an engine. */
-export const scriptsOf = ({ definition }: Pick<Storage, "definition">): Scripts | undefined =>
-  engineOf(definition)?.scripts
+export function scriptsOf({ definition }: Pick<Storage, "definition">): ClientScripts | undefined {
+  const engine = engineOf(definition)
+  return definition.compose ? engine?.officialImage.scripts : engine?.scripts
+}
+
+export const maskOf = ({ record }: LocalService): SecretMask =>
+  new SecretMask([record.password, ...(record.secrets ?? [])])
 
 /** Shell code that prints the path of the program by which an engine is recognized. */
 export const findProgram = (definition: Storage["definition"]): string =>
@@ -55,8 +64,8 @@ export function settingsOf({
 }
 
 /** The error of shell code, from its output. Lines after the first error may quote rows. */
-export function scriptFailure({ record }: LocalService, output: string): Error {
-  const lines = output.replaceAll(record.password, "***").trim().split("\n")
+export function scriptFailure(service: LocalService, output: string): Error {
+  const lines = maskOf(service).replace(output).trim().split("\n")
   const line = lines.find((one) => /\b(error|fatal|failed|can't)\b/i.test(one)) ?? lines.at(-1)
   return new Error(line?.trim().slice(0, 300) || "it failed without output")
 }

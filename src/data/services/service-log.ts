@@ -3,7 +3,7 @@ import { readLogEnd } from "../../agent/logs/log-file.ts"
 import { needsShortening, shortenQuietly } from "../../agent/logs/log-generations.ts"
 import { containerOf, containersOf } from "./containers.ts"
 import { logOf } from "./records.ts"
-import type { StoredService } from "./runtime.ts"
+import { maskOf, type StoredService } from "./runtime.ts"
 
 /** Copies the output of a service's container to its log, and limits the size of that. */
 export class ServiceLog {
@@ -33,8 +33,8 @@ export class ServiceLog {
 
   /** The line that explains why the server has exited. */
   async lastError(service: StoredService): Promise<string> {
-    const lines = (await readLogEnd(logOf(service)))
-      .replaceAll(service.record.password, "***")
+    const lines = maskOf(service)
+      .replace(await readLogEnd(logOf(service)))
       .trim()
       .split("\n")
       .slice(-30)

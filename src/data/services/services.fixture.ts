@@ -17,12 +17,16 @@ import { dumpService, importDump } from "./transfer.ts"
 const signal = new AbortController().signal
 
 /** One service of `shop` on a server of its own, in a folder whose path is too long for a Unix socket. */
-export async function runningService(first: ServiceSpec, engine = "none") {
+export async function runningService(
+  spec: ServiceSpec | ((agentDir: string) => Promise<ServiceSpec>),
+  engine = "none",
+) {
   const root = testFolder()
   chmodSync(root, 0o711)
   const agentDir = join(root, "a-long-name-".repeat(8), "agent")
   makeFolder(dirname(agentDir), 0o711)
   makeFolder(agentDir, 0o711)
+  const first = typeof spec === "function" ? await spec(agentDir) : spec
   const server = serviceServer(agentDir, engine)
   const open = () => openServices({ ...server, runsContainers: false, changed: () => undefined })
   let services = await open()
@@ -36,7 +40,7 @@ export async function runningService(first: ServiceSpec, engine = "none") {
     expect.poll(() => ({ ...facts(), spec: undefined }), { timeout: 120_000 }).toMatchObject(wanted)
   const ready = () => becomes({ state: "ready", problem: undefined, isCurrent: true })
   return {
-    ...{ home, local, stored, facts, becomes, ready },
+    ...{ agentDir, home, local, stored, facts, becomes, ready },
     services: () => services,
     apply: (more: Partial<ServiceSpec>) => services.apply("shop", { ...first, ...more }),
     run: async (code: string) => String(await buffer(runtimeOf(await stored()).run(code, signal))).trim(),

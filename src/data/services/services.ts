@@ -1,6 +1,5 @@
 import { existsSync } from "node:fs"
 import { readLog } from "../../agent/logs/log-file.ts"
-import { SecretMask } from "../../agent/logs/secret-mask.ts"
 import type { AppName } from "../../core/model/ids.ts"
 import { fillIn, type ServiceSpec, serviceId } from "../../core/model/services.ts"
 import type { InstanceSpec } from "../../core/state/effects.ts"
@@ -8,6 +7,7 @@ import { SerialQueue } from "../../lib/serial-queue.ts"
 import type { AgentService, LogChunk } from "../../ports/agent.ts"
 import type { Services } from "../../ports/services.ts"
 import { serviceAddress } from "../engines/index.ts"
+import { withSpec } from "./compose/prepare.ts"
 import { isStoredIn, moveService } from "./move.ts"
 import {
   createRecord,
@@ -18,6 +18,7 @@ import {
   type ServiceServer,
   serviceHomes,
 } from "./records.ts"
+import { maskOf } from "./runtime.ts"
 import { ServiceSupervisor } from "./supervisor.ts"
 
 export type ServicesOptions = ServiceServer & {
@@ -71,7 +72,8 @@ class LocalServices implements Services {
       if (!before.isPreview && (spec.isPreview || spec.state === "deleted"))
         return `${spec.name} was not created for a preview, so only immunity services delete can delete its data`
       if (known) await known.update(spec)
-      else if (spec.state === "running") this.supervise(await createRecord(this.#options, app, spec))
+      else if (spec.state === "running")
+        this.supervise(await createRecord(this.#options, app, spec, (record) => withSpec(record, spec)))
       this.#options.changed()
       return undefined
     })
@@ -153,16 +155,7 @@ class LocalServices implements Services {
 
   async log(id: string, from: number, limit: number): Promise<LogChunk | undefined> {
     const { service, facts } = this.#supervisors.get(id) ?? {}
-    return (
-      service &&
-      readLog(
-        logOf(service),
-        from,
-        limit,
-        facts?.state === "stopped",
-        new SecretMask([service.record.password]),
-      )
-    )
+    return service && readLog(logOf(service), from, limit, facts?.state === "stopped", maskOf(service))
   }
 
   async stopAll(): Promise<void> {

@@ -9,6 +9,7 @@ import {
 } from "../../core/model/services.ts"
 import { closedAbove } from "../../lib/closed-folders.ts"
 import { errorText } from "../../lib/error-text.ts"
+import type { ServiceContainers } from "../../providers/containers/service-containers.ts"
 import { engines } from "../engines/index.ts"
 import { containersOf, nobody } from "./containers.ts"
 import { installedPrograms, versionIn, versionOf } from "./programs.ts"
@@ -94,17 +95,24 @@ async function findImage(
     const volumes = [...image.volumes, ...definition.volumes].map((path) => posix.resolve("/", path))
     return { kind: "image", id: image.id, volumes: [...new Set(volumes)].sort() }
   }
-  const entrypoint = ["sh", "-c", `"$(${findProgram(definition)})" --version`]
-  const { code, output } = await containers.run(
-    { image: image.id, entrypoint, user: nobody, mounts: [] },
-    signal,
-  )
-  const version = code === 0 ? versionIn(output) : undefined
-  if (version === undefined)
-    throw new Error(
-      `it lacks the programs of ${serviceEngines[definition.engine].title}; replace engine with port and volumes`,
-    )
+  const version = await engineVersionIn(containers, image.id, definition, signal)
   if (!isVersionOf(version, definition.version))
     throw new Error(`it contains version ${version}; declare that version`)
   return { kind: "image", id: image.id, volumes: [], version }
+}
+
+/** Throws if the image lacks the programs of the definition's engine. */
+export async function engineVersionIn(
+  containers: ServiceContainers,
+  image: string,
+  definition: ServiceDefinition,
+  signal: AbortSignal,
+): Promise<string> {
+  const { engine = "postgresql", compose } = definition
+  const entrypoint = ["sh", "-c", `"$(${findProgram(definition)})" --version`]
+  const { code, output } = await containers.run({ image, entrypoint, user: nobody, mounts: [] }, signal)
+  const version = code === 0 ? versionIn(output) : undefined
+  if (version !== undefined) return version
+  const fix = compose ? "set engine: none for it in immunity.yaml" : "replace engine with port and volumes"
+  throw new Error(`it lacks the programs of ${serviceEngines[engine].title}; ${fix}`)
 }

@@ -1,16 +1,27 @@
 // Creates, replaces and deletes the storage of a service. Nothing else changes which storage a service has.
+
 import { execFile } from "node:child_process"
 import { randomUUID } from "node:crypto"
 import { existsSync } from "node:fs"
 import { mkdir, mkdtemp, open, readdir, rename, rm, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import { type DataProof, isVersionOf, majorOf, type ServiceDefinition } from "../../core/model/services.ts"
+import {
+  type DataProof,
+  isVersionOf,
+  majorOf,
+  type ServiceDefinition,
+  serviceLogin,
+} from "../../core/model/services.ts"
 import { startOf } from "../../providers/compute/proc.ts"
 import { withOwnNode } from "../../providers/containers/own-node.ts"
 import { withinFreeSpace } from "../disk.ts"
+import type { OwnNames } from "../engines/engine.ts"
 import { engineOf } from "../engines/index.ts"
 import { importFile } from "../engines/shell.ts"
+import { prepareContainer } from "./compose/prepare.ts"
+import { removePrivateServers } from "./compose/private-servers.ts"
+import { ComposeRuntime } from "./compose/runtime.ts"
 import { ContainerRuntime } from "./container-runtime.ts"
 import { containerOf, containersOf, networkOf } from "./containers.ts"
 import { type Load, loadDump } from "./load-dump.ts"
@@ -22,6 +33,7 @@ import {
   offeredIn,
   readStorage,
   type ServiceServer,
+  type Software,
   type Storage,
   storageIn,
   writeStorage,
@@ -37,7 +49,9 @@ export async function storedService(service: LocalService): Promise<StoredServic
 }
 
 export function runtimeOf(service: StoredService): Runtime {
-  const [{ software }, scripts] = [service.storage, scriptsOf(service.storage)]
+  const { software, container, definition } = service.storage
+  const scripts = engineOf(definition)?.scripts
+  if (software.kind === "image" && container) return new ComposeRuntime(service, software, container)
   if (software.kind === "image") return new ContainerRuntime(service, software)
   if (!scripts)
     throw new Error(`${service.folder}/storage.json names a program but no engine; restore it from a backup`)
@@ -49,6 +63,8 @@ export type Contents = {
   readonly dump?: AsyncIterable<Uint8Array> | undefined
   /** The storage that the dump was taken from. Its major version is kept, if the definition leaves that open. */
   readonly origin?: Storage | undefined
+  /** For a Compose service: the mounted files of `origin`, from a backup. It then has its settings too. */
+  readonly savedFiles?: string | undefined
   /** Absent: it is the first storage of a new service. */
   readonly cause?: Pick<DataProof, "operation" | "source"> | undefined
   /** An application may be using the present storage, so the control plane decides when the new one replaces it. */
@@ -58,29 +74,25 @@ export type Contents = {
 /** Builds storage for the service's definition, and offers it as `incoming` once it is complete and proved. */
 export async function createStorage(
   service: LocalService,
-  { dump, origin, cause, isOffered }: Contents,
+  { dump, origin, savedFiles, cause, isOffered }: Contents,
   signal: AbortSignal,
   presentDatabases?: Load["presentDatabases"],
 ): Promise<DataProof | undefined> {
-  const { definition, appliedAt, prefersImage } = service.record.spec
-  const search = {
-    kinds: prefersImage ? (["image", "program"] as const) : (["program", "image"] as const),
-    signal,
-  }
-  const pinned = origin ? withMajorOf(origin, definition) : definition
-  const software = await findSoftware(service, pinned, search).catch((error: unknown) =>
-    pinned === definition ? Promise.reject(error) : findSoftware(service, definition, search),
-  )
+  const { definition, appliedAt } = service.record.spec
   await removeAbandoned(service)
   const folder = await mkdtemp(join(service.home, `new-${process.pid}-`))
   const file = join(folder, "data", importFile)
   try {
     await mkdir(join(folder, "data"), { mode: 0o700 })
-    const storage = { id: randomUUID(), definition, appliedAt, software, hasData: dump !== undefined }
-    const [runtime, engine] = [runtimeOf({ ...service, folder, storage }), engineOf(definition)]
-    const found = await (dump && engine
+    const served = definition.compose
+      ? await prepareContainer(service, folder, { origin, savedFiles }, signal)
+      : { software: await declaredSoftware(service, origin, signal), container: undefined }
+    const storage = { id: randomUUID(), definition, appliedAt, ...served, hasData: dump !== undefined }
+    const runtime = runtimeOf({ ...service, folder, storage })
+    const [engine, scripts, login] = [engineOf(definition), scriptsOf(storage), ownNames(storage, origin)]
+    const found = await (dump && engine && scripts
       ? withinFreeSpace(folder, signal, (limit) =>
-          loadDump(folder, runtime, { engine, dump, presentDatabases }, limit),
+          loadDump(folder, runtime, { engine, scripts, login, dump, presentDatabases }, limit),
         )
       : runtime.create(signal).then(() => undefined))
     const proof = cause && { ...cause, at: Date.now(), ...found }
@@ -94,6 +106,28 @@ export async function createStorage(
     await deleteFolder(service, folder).catch(() => undefined)
     throw error
   }
+}
+
+function ownNames(storage: Storage, origin: Storage | undefined): Load["login"] {
+  const of = ({ container, definition }: Storage): OwnNames =>
+    container?.login ?? engineOf(definition)?.login ?? { user: serviceLogin, database: serviceLogin }
+  return storage.container || origin?.container ? { ...of(storage), former: origin && of(origin) } : undefined
+}
+
+function declaredSoftware(
+  service: LocalService,
+  origin: Storage | undefined,
+  signal: AbortSignal,
+): Promise<Software> {
+  const { definition, prefersImage } = service.record.spec
+  const search = {
+    kinds: prefersImage ? (["image", "program"] as const) : (["program", "image"] as const),
+    signal,
+  }
+  const pinned = origin ? withMajorOf(origin, definition) : definition
+  return findSoftware(service, pinned, search).catch((error: unknown) =>
+    pinned === definition ? Promise.reject(error) : findSoftware(service, definition, search),
+  )
 }
 
 /** Narrows a definition such as `postgresql` or `mariadb:11` to the major version of existing data. */
@@ -113,6 +147,7 @@ export function withMajorOf(
 
 /** Removes the incomplete storage of a process that has died. */
 async function removeAbandoned(service: LocalService): Promise<void> {
+  if (service.record.spec.definition.compose) await removePrivateServers(service)
   for (const name of await readdir(service.home)) {
     const pid = /^new-(\d+)-/.exec(name)?.[1]
     if (pid && startOf(Number(pid)) === undefined)

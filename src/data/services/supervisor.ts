@@ -12,6 +12,8 @@ import {
 import { backoffMs } from "../../lib/backoff.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { SerialQueue } from "../../lib/serial-queue.ts"
+import { type Comparison, compareWithWanted } from "./compose/comparison.ts"
+import { withSpec } from "./compose/prepare.ts"
 import { Concerns } from "./concerns.ts"
 import { containersOf, networkOf } from "./containers.ts"
 import { saveLayer } from "./layer.ts"
@@ -52,6 +54,7 @@ export class ServiceSupervisor {
   #service: LocalService
   #storage: Storage | undefined
   #offered: DataProof | undefined
+  #comparison: Comparison | undefined
   /** Undefined until this agent has looked. */
   #health: Health | undefined
   /** Why the applied definition is not in effect. */
@@ -89,15 +92,31 @@ export class ServiceSupervisor {
       sameDefinition(storage.definition, spec.definition)
     const [proof, offered] = [storage?.proof, this.#offered]
     const operations = { ...(proof && { proof }), ...(offered && offered.at !== proof?.at && { offered }) }
-    return { spec, port, state, problem, isCurrent, version: storage?.software.version, ...operations }
+    const { release, conflict, storageId } = this.#comparison ?? {}
+    const compared = release !== undefined && storageId === storage?.id && { compared: { release, conflict } }
+    return {
+      spec,
+      port,
+      state,
+      problem,
+      isCurrent,
+      version: storage?.software.version,
+      ...operations,
+      ...compared,
+    }
   }
 
   async update(spec: ServiceSpec): Promise<void> {
-    const record = { ...this.#service.record, spec }
+    const record = withSpec(this.#service.record, spec)
     await writeRecord(this.#service.home, record)
     const before = this.#service.record.spec
     this.#service = { ...this.#service, record }
-    if (before.appliedAt !== spec.appliedAt || !sameDefinition(before.definition, spec.definition)) {
+    const isCorrected = !spec.hasData && before.source?.release !== spec.source?.release
+    if (
+      isCorrected ||
+      before.appliedAt !== spec.appliedAt ||
+      !sameDefinition(before.definition, spec.definition)
+    ) {
       this.#obstacle = undefined
       if (this.#health?.state === "failed") this.#health = { state: "starting" }
     }
@@ -136,11 +155,18 @@ export class ServiceSupervisor {
           this.#retryAt = performance.now() + backoffMs(++this.#failures, retries)
           return signal.aborted ? this.#health : { state: "failed", problem: errorText(error) }
         })
+      await this.#compare()
       if (!isDeepStrictEqual(before, this.facts)) changed()
       await setTimeout(this.#health?.state === "starting" ? 200 : 1_000, undefined, { signal }).catch(
         () => undefined,
       )
     }
+  }
+
+  async #compare(): Promise<void> {
+    const { release, storageId } = this.#comparison ?? {}
+    if (release !== this.#service.record.wanted?.release || storageId !== this.#storage?.id)
+      this.#comparison = await compareWithWanted(this.#service, this.#storage)
   }
 
   /** An accepted offer is reported until its storage is, so that it never looks withdrawn. */
@@ -173,7 +199,11 @@ export class ServiceSupervisor {
     } = service
     let stored = await storedService(service)
     const isReplaceable = spec.isPreview || !(spec.hasData || stored?.storage.hasData)
-    const isOutdated = stored && isReplaceable && !sameDefinition(stored.storage.definition, spec.definition)
+    // The next release may correct the settings of a Compose service that has never been ready.
+    const { release } = (!spec.hasData && !stored?.storage.hasData && stored?.storage.container) || {}
+    const isCorrected = release !== undefined && release !== service.record.wanted?.release
+    const isOutdated =
+      stored && isReplaceable && (isCorrected || !sameDefinition(stored.storage.definition, spec.definition))
     const isNew =
       !existsSync(storageIn(home)) && (!spec.hasData || spec.isPreview || existsSync(deletionMarkIn(home)))
     if ((isNew || isOutdated) && !existsSync(incomingIn(home))) {
@@ -198,6 +228,7 @@ export class ServiceSupervisor {
     )
       this.#obstacle = `it has data from an earlier declaration; to restart it as declared, run immunity services apply ${app} ${spec.name} --region ${spec.region}`
     this.#storage = stored.storage
+    await this.#compare()
     return stored
   }
 
@@ -258,7 +289,10 @@ export class ServiceSupervisor {
   }
 
   #ready(stored: StoredService, signal: AbortSignal): Health {
-    return { state: "ready", problem: this.#obstacle ?? this.#concerns.about(stored, signal) }
+    return {
+      state: "ready",
+      problem: this.#obstacle ?? this.#comparison?.notice ?? this.#concerns.about(stored, signal),
+    }
   }
 
   async #start(stored: StoredService, signal: AbortSignal): Promise<Health> {

@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises"
 import { join } from "node:path"
 import { listOf } from "../../core/model/format-numbers.ts"
-import { describeService, noVolume } from "../../core/model/services.ts"
+import { declaringFile, describeService, noVolume } from "../../core/model/services.ts"
 import { shellQuoted } from "../../core/model/shell.ts"
 import { isWithin } from "../../lib/file-trees.ts"
 import type { Software } from "./records.ts"
@@ -37,7 +37,7 @@ export async function withPresentVolumes(service: StoredService, next: Software)
   if (lost.length > 0) {
     const apply = `immunity services apply ${app} ${spec.name} --region ${spec.region} --move`
     throw new Error(
-      `${describeService(spec.definition)} would no longer see the data in the volume ${listOf(lost)}${empty.length > 0 ? `, and would begin with an empty ${listOf(empty)}` : ""}. ${adviceFor(lost, empty, apply)}`,
+      `${describeService(spec.definition)} would no longer see the data in the volume ${listOf(lost)}${empty.length > 0 ? `, and would begin with an empty ${listOf(empty)}` : ""}. ${adviceFor(lost, empty, apply, declaringFile(spec.definition))}`,
     )
   }
   // A new volume must not share the folder of one that has moved away from its path.
@@ -55,7 +55,7 @@ const hasFiles = (folder: string): Promise<boolean> =>
     (error: NodeJS.ErrnoException) => error.code !== "ENOENT",
   )
 
-function adviceFor(lost: readonly string[], empty: readonly string[], apply: string): string {
+function adviceFor(lost: readonly string[], empty: readonly string[], apply: string, file: string): string {
   const to = (target: string): string =>
     `${apply} ${shellQuoted(lost.map((one) => `${one}=${target}`).join(","))}`
   const [from = "", target = ""] = [lost[0], empty[0]]
@@ -63,6 +63,6 @@ function adviceFor(lost: readonly string[], empty: readonly string[], apply: str
     lost.length === 1 && empty.length === 1 && !isWithin(from, [target]) && !isWithin(target, [from])
   const keep = isRenamed
     ? `To carry the data over, run: ${to(target)}`
-    : `To keep it at its path, add that to the service's volumes in immunity.yaml, and check that the image still reads it there`
+    : `To keep it at its path, add that to the service's volumes in ${file}, and check that the image still reads it there`
   return `${keep}. To leave it unused on the server, run: ${to(noVolume)}`
 }

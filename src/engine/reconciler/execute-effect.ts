@@ -73,12 +73,18 @@ function startGroup(execution: Execution, group: GroupSpec): Sent {
 }
 
 async function applyService(
-  { channel, cluster, signal }: Execution,
+  { channel, cluster, signal, transfer }: Execution,
   { service }: EffectOf<"apply-service">,
 ): Sent {
   const { agent, seen } = channel.at(service.server, cluster)
   const apply = seen && agent?.applyService?.bind(agent)
-  return apply && channel.send(signal, (fence, limit) => apply(fence, service, limit))
+  if (!agent || !apply) return undefined
+  // The release has the files that a Compose service mounts, and may have its image.
+  if (service.source) await transfer(service.source.digest, agent)
+  const inputs = service.inputs && unsealed(channel.parts.sealer, channel.app, service.inputs)
+  return channel.send(signal, (fence, limit) =>
+    apply(fence, { ...service, ...(inputs && { inputs }) }, limit),
+  )
 }
 
 /** Calls every primary router: an instance is released only when none sends it requests. */

@@ -69,7 +69,7 @@ export class ReleaseBrowser implements AsyncDisposable {
       isImage: lent.some(({ isImage }) => isImage),
       readable: lent.flatMap(({ readable }) => readable),
       signal,
-      declared: servicesOf(release),
+      declared: servicesOf(release, artifactsIn),
       services: services.map((name) => ({ name })),
     })
     const started = await startRelease(throwaway, release, { dir, url: this.#settings.url, signal })

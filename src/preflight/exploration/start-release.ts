@@ -2,8 +2,8 @@ import { join } from "node:path"
 import { logPath } from "../../agent/jobs/job-records.ts"
 import { failingLine } from "../../agent/logs/log-file.ts"
 import type { ExploredRelease } from "../../core/model/exploration.ts"
-import type { ServicePolicy } from "../../core/model/services.ts"
 import { setGeneratedBridges } from "../../data/set-bridges.ts"
+import type { DeclaredService } from "../throwaway/declared-services.ts"
 import { get } from "../throwaway/runner/get.ts"
 import { type Launch, Runner } from "../throwaway/runner/runner.ts"
 import type { Throwaway } from "../throwaway/throwaway.ts"
@@ -85,11 +85,13 @@ export async function startRelease(
 const scriptsOf = ({ prepare, run }: ExploredRelease): readonly string[] =>
   run.compose || prepare.length === 0 ? prepare : [prepare.map((command) => `(\n${command}\n)`).join(" && ")]
 
-/** The declared services that `startRelease` needs. */
-export function servicesOf({
-  run: { services = [] },
-  migratedBy,
-}: ExploredRelease): readonly ServicePolicy[] {
-  const others = migratedBy?.run.services ?? []
-  return [...services, ...others.filter((other) => !services.some(({ name }) => name === other.name))]
+/** The declared services that `startRelease` needs. `artifactsIn`: the folder that has both releases. */
+export function servicesOf(release: ExploredRelease, artifactsIn: string): readonly DeclaredService[] {
+  const [own = [], others = []] = [release, release.migratedBy].map((one) =>
+    one?.run.services?.map((service) => ({
+      ...service,
+      release: { digest: one.digest, artifactsIn, env: one.run.env },
+    })),
+  )
+  return [...own, ...others.filter((other) => !own.some(({ name }) => name === other.name))]
 }

@@ -6,6 +6,7 @@ import type { AppName } from "../../core/model/ids.ts"
 import type { Duration } from "../../core/model/time.ts"
 import type { InstanceSpec } from "../../core/state/effects.ts"
 import { addressesIn } from "../../data/addresses.ts"
+import { overridesFor } from "../../data/container-variables.ts"
 import { openEnvironment } from "../../data/copy-environment.ts"
 import { copySmallFiles, hasOtherChanges, listDataFiles } from "../../data/data-files.ts"
 import { type Database, type DatabaseCopy, type Extent, isExternal } from "../../data/engines/database.ts"
@@ -67,19 +68,10 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
   // A container is refused a data folder that it cannot write to. The folders above keep other users out.
   if (throwaway.isImage) for (const { kind, path } of files) if (kind === "folder") await chmod(path, 0o777)
 
-  const { configuration: _, ...spec } = instance
   const redirected = addresses.redirect(new Map(stores.databases.flatMap((database) => [...database.copies])))
-  // An application that reads its configuration from the agent cannot reach it from here.
-  const isGiven = ([name]: readonly [string, string]): boolean =>
-    spec.run.config === "env" || name in spec.run.env
-  const secretEnv = Object.fromEntries(Object.entries(redirected).filter(isGiven))
-  const env = Object.fromEntries(Object.entries(spec.run.env).filter(([name]) => name in secretEnv))
-  const task = {
-    ...spec,
-    id: "release",
-    secretEnv: { ...secretEnv, ...throwaway.variablesOf(stores.services) },
-    run: { ...spec.run, env: { ...env, IMMUNITY_CACHE_NAMESPACE: spec.release } },
-  } as const
+  const task = instance.run.compose
+    ? groupTask(instance, redirected)
+    : singleTask(instance, redirected, throwaway.variablesOf(stores.services))
   const runner = new Runner(throwaway.compute, options)
   const startedAt = performance.now()
   const { failure, locks } = await runAndSampleLocks(runner, task, [...copies.values()], options)
@@ -114,6 +106,34 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
     output: await runner.log(task.id, outputBytes),
   }
 }
+
+type Variables = Readonly<Record<string, string>>
+
+function singleTask(
+  { configuration: _, ...spec }: InstanceSpec,
+  redirected: Variables,
+  ofServices: Variables,
+): Launch {
+  // An application that reads its configuration from the agent cannot reach it from here.
+  const isGiven = ([name]: readonly [string, string]): boolean =>
+    spec.run.config === "env" || name in spec.run.env
+  const secretEnv = Object.fromEntries(Object.entries(redirected).filter(isGiven))
+  const env = Object.fromEntries(Object.entries(spec.run.env).filter(([name]) => name in secretEnv))
+  return {
+    ...spec,
+    id: "release",
+    secretEnv: { ...secretEnv, ...ofServices },
+    run: { ...spec.run, env: { ...env, IMMUNITY_CACHE_NAMESPACE: spec.release } },
+  }
+}
+
+/** Its services have their real names and logins here, so only the addresses of external databases change. */
+const groupTask = (instance: InstanceSpec, redirected: Variables): Launch => ({
+  ...instance,
+  id: "release",
+  secretEnv: overridesFor(instance, variablesOf(instance), redirected),
+  run: { ...instance.run, env: { ...instance.run.env, IMMUNITY_CACHE_NAMESPACE: instance.release } },
+})
 
 async function runAndSampleLocks(
   runner: Runner,

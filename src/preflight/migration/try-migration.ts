@@ -49,8 +49,9 @@ export async function tryMigration(job: Job, context: Context): Promise<Migratio
 }
 
 /** Throws if the release command would not be led to the copies. */
-export function requireRedirectable({ run: { config, env } }: InstanceSpec, stores: Stores): void {
+export function requireRedirectable({ run: { config, env, compose } }: InstanceSpec, stores: Stores): void {
   if (
+    !compose &&
     config !== "env" &&
     stores.databases.some(({ engine }) => engine === "postgresql") &&
     addressesIn(env).postgresql.length === 0

@@ -1,3 +1,4 @@
+import type { Digest } from "../../core/model/ids.ts"
 import {
   fillIn,
   type ServiceDefinition,
@@ -6,6 +7,7 @@ import {
 } from "../../core/model/services.ts"
 import type { EngineName } from "../../data/engines/index.ts"
 import { serviceAddress } from "../../data/engines/index.ts"
+import type { AppliedContainer } from "../../data/services/compose/settings.ts"
 import type { Software } from "../../data/services/records.ts"
 import { buildHost, serviceHost } from "./stand-ins.ts"
 
@@ -16,6 +18,15 @@ export type DeclaredService = ServicePolicy & {
   readonly software?: Software | undefined
   /** Absent: it starts empty. */
   readonly stored?: StoredData | undefined
+  /**
+   * For a service of a Compose file: its settings in a region, and the folder with its mounted files. PostgreSQL then
+   * runs no init scripts, because it has stored data or gets a copy.
+   */
+  readonly applied?: { readonly container: AppliedContainer; readonly files: string } | undefined
+  /** Otherwise, the release that has its files and its image. `artifactsIn`: an agent's folder, or one like it. */
+  readonly release?:
+    | { readonly digest: Digest; readonly artifactsIn: string; readonly env: Variables }
+    | undefined
 }
 
 /** The `data` folder of a service's storage, moved into the throwaway folder, with the login and port that it knows. */

@@ -24,6 +24,9 @@ export type Server = {
   readonly title: string
   /** Its output if it has ended, for a server that runs no script. */
   readonly lastOutput?: () => Promise<string | undefined>
+  /** Such a server may also need a last step once it accepts connections, and runs queries in its own way. */
+  readonly finishStart?: () => Promise<void>
+  readonly query?: (sql: string) => Promise<string>
 }
 
 export type Script = { readonly command: readonly string[]; readonly env: Readonly<Record<string, string>> }
@@ -103,6 +106,7 @@ const queryLoop = (client: string): string =>
 
 /** Runs SQL in the first database of a service, and returns the rows as text. One query runs at a time. */
 export async function queryService(server: Server, sql: string): Promise<string> {
+  if (server.query) return server.query(sql)
   const file = (base: string): string => join(server.folder, base)
   await writeFile(file("next"), sql)
   await chmod(file("next"), 0o644)
@@ -114,7 +118,8 @@ export async function queryService(server: Server, sql: string): Promise<string>
 }
 
 /** Resolves once it accepts connections. */
-export const awaitService = (server: Server): Promise<void> => awaitFile(server, "ready")
+export const awaitService = (server: Server): Promise<void> =>
+  awaitFile(server, "ready").then(server.finishStart)
 
 async function awaitFile(server: Server, awaited: string): Promise<void> {
   const file = (base: string): string => join(server.folder, base)

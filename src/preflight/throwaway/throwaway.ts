@@ -20,6 +20,7 @@ import { errorText } from "../../lib/error-text.ts"
 import type { Compute, Listener } from "../../ports/compute.ts"
 import type { ContainerSpec } from "../../ports/containers.ts"
 import type { BindMount, SharedNetwork } from "../../providers/containers/allowlist.ts"
+import { startComposeService } from "./compose-service.ts"
 import {
   type DeclaredService,
   familyOf,
@@ -188,6 +189,19 @@ class Environment {
       folder: await this.#createFolder(service.folder),
       title: `service ${name} (${describeService(definition)})`,
     }
+    const startNetwork = (image: string, names: readonly string[]): Promise<SharedNetwork> =>
+      this.#startNetwork(
+        image,
+        names.map((one) => ({ name: one, host: containerAddress })),
+        {
+          call: ["runBridge", `${sharedInside}/${service.folder}`, containerAddress, definition.port],
+          creates: join(server.folder, declaredSocket),
+        },
+      )
+    if (definition.compose) {
+      const { signal = AbortSignal.timeout(6 * pullTimeoutMs) } = this.#options
+      return startComposeService(service, server, { ...this.#place, signal, startNetwork })
+    }
     const software = service.software ?? (await this.#findSoftware(service))
     if (definition.engine) {
       if (software.kind === "image") {
@@ -205,10 +219,7 @@ class Environment {
     }
     if (software.kind !== "image") throw new Error(`the service ${name} has neither an engine nor an image`)
     const { id: image, volumes } = software
-    const network = await this.#startNetwork(image, [{ name, host: containerAddress }], {
-      call: ["runBridge", `${sharedInside}/${service.folder}`, containerAddress, definition.port],
-      creates: join(server.folder, declaredSocket),
-    })
+    const network = await startNetwork(image, [name])
     const sidecars = await sidecarsOf(this.#place)
     const mounts = volumes
       .flatMap((at) =>

@@ -16,21 +16,17 @@ import { EngineApi } from "./engine-api.ts"
 import { factsAt, putArchive } from "./files.ts"
 import { type LoopbackPorts, loopbackPortsOf } from "./loopback-ports.ts"
 import { pullImage } from "./registry.ts"
+import { assignments, fillingBody, type ServiceContainerSpec, serviceBody } from "./service-body.ts"
 import { demultiplex, frames, open, upgrade } from "./wire.ts"
 
-export type ServiceContainerSpec = {
-  readonly image: string
-  /** Absent: the image's. */
-  readonly entrypoint?: readonly string[] | undefined
-  readonly args?: readonly string[] | undefined
-  readonly user?: string | undefined
-  readonly stopSignal?: string | undefined
-  readonly env?: Readonly<Record<string, string>> | undefined
-  readonly mounts: readonly BindMount[]
-  /** Absent: it has only loopback. */
-  readonly network?: { readonly name: string; readonly alias: string } | undefined
-  /** `outside` is on the machine's loopback, which some engines open to its network segment (`loopback-ports.ts`). */
-  readonly published?: { readonly inside: number; readonly outside: number } | undefined
+type Variables = Readonly<Record<string, string>>
+
+type Image = {
+  readonly id: string
+  readonly volumes: readonly string[]
+  readonly env: Variables
+  /** The name by which a registry gives exactly this image; undefined if it was not pulled. */
+  readonly pulledAs: string | undefined
 }
 
 type Found = {
@@ -52,6 +48,9 @@ const label = "immunity.service"
 const emptyImage = "localhost/immunity-empty:1"
 const Exec = Type.Object({ Running: Type.Boolean(), ExitCode: Type.Union([Type.Integer(), Type.Null()]) })
 const Origin = Type.Object({ Created: Type.String(), Config: Inspected.properties.Config })
+const Labelled = Type.Array(
+  Type.Object({ Id: Type.String(), Labels: Type.Record(Type.String(), Type.String()) }),
+)
 const Exited = Type.Object({ StatusCode: Type.Integer() })
 const soon = (): AbortSignal => AbortSignal.timeout(180_000)
 
@@ -65,15 +64,20 @@ export class ServiceContainers {
     this.#prefix = `immunity-${key}.`
   }
 
-  async image(
-    reference: string,
-  ): Promise<{ readonly id: string; readonly volumes: readonly string[] } | undefined> {
+  async image(reference: string): Promise<Image | undefined> {
     const found = await this.#api.find(InspectedImage, {
       method: "GET",
       path: `/images/${reference}/json`,
       signal: soon(),
     })
-    return found && { id: found.Id, volumes: Object.keys(found.Config?.Volumes ?? {}) }
+    if (!found) return undefined
+    const env = Object.fromEntries((found.Config.Env ?? []).map((entry) => entry.split(/=(.*)/s, 2)))
+    return {
+      id: found.Id,
+      volumes: Object.keys(found.Config.Volumes ?? {}),
+      env,
+      pulledAs: found.RepoDigests?.[0],
+    }
   }
 
   pull(reference: string, signal: AbortSignal): Promise<void> {
@@ -147,44 +151,23 @@ export class ServiceContainers {
   }
 
   async create(name: string, revision: string, spec: ServiceContainerSpec): Promise<void> {
-    const { entrypoint, args = [], env = {}, published } = spec
     const network = spec.network && (await this.network(spec.network.name))
-    const [command, port] = [[...(entrypoint?.slice(1) ?? []), ...args], `${published?.inside}/tcp`]
-    const body = {
-      Image: spec.image,
-      Entrypoint: entrypoint?.slice(0, 1),
-      Cmd: command.length > 0 ? command : undefined,
-      User: spec.user,
-      StopSignal: spec.stopSignal,
-      // RabbitMQ and others keep their data under their host name.
-      Hostname: spec.network?.alias,
-      Env: Object.entries(env).map(([key, value]) => `${key}=${value}`),
-      Labels: { [label]: revision },
-      Healthcheck: { Test: ["NONE"] },
-      ExposedPorts: published && { [port]: {} },
-      NetworkingConfig: network && { EndpointsConfig: { [network]: { Aliases: [spec.network?.alias] } } },
-      HostConfig: {
-        NetworkMode: network ?? "none",
-        PortBindings: published && { [port]: [{ HostIp: "127.0.0.1", HostPort: String(published.outside) }] },
-        Binds: spec.mounts.map(({ source, at, writable }) => `${source}:${at}:${writable ? "rw,z" : "ro"}`),
-        CapDrop: ["ALL"],
-        CapAdd: ["CHOWN", "DAC_OVERRIDE", "FOWNER", "KILL", "NET_BIND_SERVICE", "SETGID", "SETUID"],
-        SecurityOpt: [
-          "no-new-privileges",
-          ...(spec.image === emptyImage || spec.image.startsWith(`localhost/${this.#prefix}`)
-            ? ["label=disable"]
-            : []),
-        ],
-        // Parallel queries of PostgreSQL fail with the default of 64 MB.
-        ShmSize: 256 * 1024 ** 2,
-        LogConfig: { Type: "json-file", Config: { "max-size": "10m" } },
-      },
-    }
+    const isOwnImage = spec.image === emptyImage || spec.image.startsWith(`localhost/${this.#prefix}`)
+    await this.#create(name, revision, serviceBody(spec, network, isOwnImage))
+  }
+
+  /** Copies a folder of an image into an empty one, with its owner and mode. */
+  async fillFromImage(image: string, mount: Omit<BindMount, "writable">): Promise<void> {
+    const name = `task-${randomBytes(6).toString("hex")}`
+    await this.#create(name, name, fillingBody(image, mount)).finally(() => this.kill(name))
+  }
+
+  async #create(name: string, revision: string, body: object): Promise<void> {
     await this.#api.call(Created, {
       method: "POST",
       path: "/containers/create",
       query: { name: this.#prefix + name },
-      body,
+      body: { ...body, Labels: { [label]: revision } },
       signal: soon(),
     })
   }
@@ -201,8 +184,30 @@ export class ServiceContainers {
   /** Its mounted folders stay. */
   async remove(name: string, graceMs: number): Promise<void> {
     await this.stop(name, graceMs)
-    await this.#api.send(
-      { method: "DELETE", path: this.#path(name), query: { force: "true", v: "true" }, signal: soon() },
+    await this.kill(name)
+  }
+
+  /** Removes a container without letting it shut down. */
+  kill(name: string): Promise<void> {
+    return this.#delete(this.#path(name))
+  }
+
+  /** Also finds the containers of other agents' folders. */
+  async killAll(matches: (revision: string) => boolean): Promise<void> {
+    const query = { all: "true", filters: JSON.stringify({ label: [label] }) }
+    const all = await this.#api.call(Labelled, {
+      method: "GET",
+      path: "/containers/json",
+      query,
+      signal: soon(),
+    })
+    for (const { Id, Labels } of all)
+      if (matches(Labels[label] ?? "")) await this.#delete(`/containers/${Id}`)
+  }
+
+  #delete(path: string): Promise<void> {
+    return this.#api.send(
+      { method: "DELETE", path, query: { force: "true", v: "true" }, signal: soon() },
       [404],
     )
   }
@@ -245,8 +250,9 @@ export class ServiceContainers {
     name: string,
     command: readonly string[],
     signal: AbortSignal,
+    env: Variables = {},
   ): AsyncGenerator<Uint8Array, ExecResult> {
-    const body = { Cmd: command, AttachStdout: true, AttachStderr: true }
+    const body = { Cmd: command, Env: assignments(env), AttachStdout: true, AttachStderr: true }
     const { Id: id } = await this.#api.call(Created, {
       method: "POST",
       path: `${this.#path(name)}/exec`,
@@ -267,10 +273,10 @@ export class ServiceContainers {
   }
 
   /** Runs a command in a running container with the input and output of this process, and returns its exit code. */
-  async attach(name: string, command: readonly string[]): Promise<number> {
+  async attach(name: string, command: readonly string[], env: Variables = {}): Promise<number> {
     const { stdin, stdout, stderr } = process
     const Tty = stdin.isTTY === true && stdout.isTTY === true
-    const Env = [`TERM=${process.env.TERM || "xterm"}`]
+    const Env = assignments({ ...env, TERM: process.env.TERM || "xterm" })
     const body = { Cmd: command, Env, Tty, AttachStdin: true, AttachStdout: true, AttachStderr: true }
     const { Id: id } = await this.#api.call(Created, {
       method: "POST",

@@ -1,11 +1,14 @@
 import { randomBytes } from "node:crypto"
 import { Type } from "typebox"
+import type { ContainerOptions } from "../../core/model/compose/model.ts"
 import { firstVictimScore } from "../../lib/first-victim.ts"
 import { type BindMount, bindOf, type SharedNetwork } from "./allowlist.ts"
 import { Created, Listed } from "./api-schemas.ts"
+import { type ComposeSettings, composeBody } from "./compose-body.ts"
 import { ownerLabel } from "./docker.ts"
 import { EngineApi } from "./engine-api.ts"
 import { pullImage } from "./registry.ts"
+import { assignments, serviceShmSize } from "./service-body.ts"
 import { demultiplex, open } from "./wire.ts"
 
 type Variables = Readonly<Record<string, string>>
@@ -32,9 +35,15 @@ type ImageSpec = {
   readonly network: SharedNetwork
 }
 
+/** A service of a Compose file. Its `volumes` are filled from the image, and removed with the container. */
+type ComposeSpec = Omit<ImageSpec, "env" | "args"> & {
+  readonly settings: ComposeSettings
+  readonly options: ContainerOptions
+  readonly tmpfs: Variables
+}
+
 const Inspected = Type.Object({ State: Type.Object({ Running: Type.Boolean() }) })
 
-const assignments = (env: Variables): readonly string[] => Object.entries(env).map((entry) => entry.join("="))
 const soon = (): AbortSignal => AbortSignal.timeout(120_000)
 
 /** Runs services and Immunity's own programs beside the containers of a throwaway environment. They have only loopback. */
@@ -64,8 +73,7 @@ export class Sidecars {
         CapAdd: ["DAC_OVERRIDE", "FOWNER"],
         // SELinux would otherwise require new labels on this machine's libraries.
         SecurityOpt: ["no-new-privileges", "label=disable"],
-        // Parallel queries of PostgreSQL fail with the default of 64 MB.
-        ShmSize: 256 * 1024 ** 2,
+        ShmSize: serviceShmSize,
       },
     })
   }
@@ -88,6 +96,36 @@ export class Sidecars {
     })
   }
 
+  /** Returns the container's ID. `ServiceContainers` finds it by `name`. */
+  startCompose(
+    name: string,
+    { image, settings, options, volumes, tmpfs, mounts, network }: ComposeSpec,
+  ): Promise<string> {
+    // The container that provides the network has these settings.
+    const {
+      dns: _dns,
+      dnsSearch: _search,
+      extraHosts: _hosts,
+      sysctls: _sysctls,
+      tty: _tty,
+      ...own
+    } = options
+    const body = composeBody({ ...settings, hostname: undefined }, own)
+    const creation = {
+      ...body,
+      Image: image,
+      Volumes: Object.fromEntries(volumes.map((path) => [path, {}])),
+      HostConfig: {
+        ...body.HostConfig,
+        NetworkMode: `container:${network.id}`,
+        Binds: [network.hosts, ...mounts].map(bindOf),
+        Tmpfs: tmpfs,
+        ShmSize: options.shmSize ?? serviceShmSize,
+      },
+    }
+    return this.#start(creation, name)
+  }
+
   /** The end of a container's output; undefined while it runs. */
   async lastOutput(id: string): Promise<string | undefined> {
     const request = { method: "GET", signal: soon() } as const
@@ -102,8 +140,8 @@ export class Sidecars {
     return Buffer.concat(chunks).toString()
   }
 
-  async #start(spec: Creation): Promise<string> {
-    const { Id: id } = (await this.#create(spec)) ?? (await this.#pullAndCreate(spec))
+  async #start(spec: Creation, name = randomBytes(4).toString("hex")): Promise<string> {
+    const { Id: id } = (await this.#create(spec, name)) ?? (await this.#pullAndCreate(spec, name))
     await this.#api.send({ method: "POST", path: `/containers/${id}/start`, signal: soon() })
     return id
   }
@@ -138,20 +176,20 @@ export class Sidecars {
     }
   }
 
-  async #pullAndCreate(spec: Creation): Promise<{ readonly Id: string }> {
+  async #pullAndCreate(spec: Creation, name: string): Promise<{ readonly Id: string }> {
     const [repository = "", tag = ""] = spec.Image.split(/:(?=[^/]*$)/)
     await pullImage(this.#api.socket, { repository, manifest: tag }, undefined, AbortSignal.timeout(600_000))
-    const created = await this.#create(spec)
+    const created = await this.#create(spec, name)
     if (!created) throw new Error(`the container engine cannot find ${spec.Image} after pulling it`)
     return created
   }
 
-  #create(spec: Creation) {
+  #create(spec: Creation, name: string) {
     return this.#api.find(Created, {
       method: "POST",
       path: "/containers/create",
       // No instance has a dot in its name.
-      query: { name: `immunity-${this.#owner}.${randomBytes(4).toString("hex")}` },
+      query: { name: `immunity-${this.#owner}.${name}` },
       signal: soon(),
       body: {
         ...spec,

@@ -1,7 +1,7 @@
 import { hostname } from "node:os"
 import { describeService } from "../../../core/model/services.ts"
-import { serviceAddress } from "../../../data/engines/index.ts"
-import type { LocalService } from "../../../data/services/records.ts"
+import { engineOf, serviceAddress } from "../../../data/engines/index.ts"
+import type { LocalService, Storage } from "../../../data/services/records.ts"
 import { scriptsOf } from "../../../data/services/runtime.ts"
 import { runtimeOf, storedService } from "../../../data/services/storage.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
@@ -14,8 +14,8 @@ export type ConsoleOptions = DataOptions & { readonly login?: boolean }
 /** Runs the engine's own client beside the server, so that neither the machine nor the application's image needs one. */
 export async function openConsole(app: string, name: string, options: ConsoleOptions): Promise<void> {
   const service = await findService(app, name, options)
-  if (options.login) return void process.stdout.write(loginOf(service))
   const stored = await storedService(service)
+  if (options.login) return void process.stdout.write(loginOf(service, stored?.storage))
   const scripts = scriptsOf(stored?.storage ?? service.record.spec)
   if (!scripts)
     throw new Stop(
@@ -34,14 +34,30 @@ export async function openConsole(app: string, name: string, options: ConsoleOpt
   process.exitCode = await runtimeOf(stored).attach(scripts.console)
 }
 
-function loginOf({ record: { spec, port, password } }: LocalService): string {
-  const { url, host, user, database } = serviceAddress(spec.definition, { host: "127.0.0.1", port, password })
+/** A Compose service has the login of its own variables, which is unknown for an image without an engine. */
+function loginOf(
+  { record: { spec, port, password: generated } }: LocalService,
+  storage: Storage | undefined,
+): string {
+  const { definition } = storage ?? spec
+  const [host, own] = ["127.0.0.1", storage?.container?.login]
+  const declared = serviceAddress(definition, { host, port, password: generated })
+  const { user, password, database } = own ?? declared
+  const parts = {
+    user: encodeURIComponent(user),
+    password: encodeURIComponent(password),
+    database: encodeURIComponent(database),
+  }
+  const url =
+    own &&
+    engineOf(definition)
+      ?.url({ ...declared, ...parts })
+      .replace("//:@", "//")
   const fields = {
     Host: host,
     Port: port,
-    ...(spec.definition.engine && { User: user, Database: database }),
-    Password: password,
-    URL: url,
+    ...((own || (definition.engine && !definition.compose)) && { User: user, Database: database }),
+    ...((own || !definition.compose) && { Password: password, URL: url ?? declared.url }),
   }
   const lines = Object.entries(fields).map(([label, value]) => `${`${label}:`.padEnd(10)}${value}\n`)
   return `${lines.join("")}

@@ -3,7 +3,7 @@ import { link, rm } from "node:fs/promises"
 import { basename, join, relative, resolve } from "node:path"
 import { pipeline } from "node:stream/promises"
 import { countOfNoun } from "../../../core/model/format-numbers.ts"
-import { type DataProof, describeService } from "../../../core/model/services.ts"
+import { type DataProof, declaringFile, describeService } from "../../../core/model/services.ts"
 import { engineOf } from "../../../data/engines/index.ts"
 import { homeOf, type LocalService, readRecord, serviceHomes } from "../../../data/services/records.ts"
 import { serviceServer } from "../../../data/services/service-server.ts"
@@ -149,7 +149,7 @@ async function stoppedService(app: string, name: string, options: DataOptions): 
     return service
   throw new Stop(
     exit.refused,
-    `${name} has not been stopped, so nothing was deleted. Remove it from immunity.yaml, confirm that with immunity services apply, and wait until immunity status ${app} shows it as stopped`,
+    `${name} has not been stopped, so nothing was deleted. Remove it from ${declaringFile(service.record.spec.definition)}, confirm that with immunity services apply, and wait until immunity status ${app} shows it as stopped`,
   )
 }
 

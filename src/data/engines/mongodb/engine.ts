@@ -1,5 +1,6 @@
 import { imageOf, serviceEngines } from "../../../core/model/services.ts"
 import type { Engine } from "../engine.ts"
+import { officialImage } from "./official-image.ts"
 import { readDump } from "./read-dump.ts"
 import { scripts } from "./scripts.ts"
 
@@ -17,6 +18,7 @@ export const mongodb: Engine = {
     refusedLogin: /requires authentication|Mongo\w*Error: Authentication failed/,
   },
   scripts,
+  officialImage,
   readDump,
   dumpCommand: "mongodump --db=DATABASE --archive=FILE",
   image: imageOf({ engine: "mongodb" }),

@@ -3,7 +3,7 @@ import { shellQuoted } from "../../../core/model/shell.ts"
 import type { Scripts } from "../engine.ts"
 import { importFile, reportFile, withPrivateServer } from "../shell.ts"
 
-const mongoShell = '"$(command -v mongosh || echo mongo)" --quiet --norc'
+export const mongoShell = '"$(command -v mongosh || echo mongo)" --quiet --norc'
 const mongod = 'mongod --config mongod.yaml "$@" --dbpath db --nounixsocket --port "$PORT"'
 
 export const systemDatabases: readonly string[] = ["admin", "config", "local"]
@@ -15,7 +15,7 @@ ${withPrivateServer(`${mongod} --bind_ip "$SOCKETS/server.sock" --setParameter t
 
 const writeLogin = (file: string): string =>
   `echo "if (!db.getSiblingDB('admin').auth('${app}', '$PASSWORD')) quit(1);" >${file}`
-const countCollections = String.raw`for (const { name: database } of db.adminCommand({ listDatabases: 1 }).databases)
+export const countCollections = String.raw`for (const { name: database } of db.adminCommand({ listDatabases: 1 }).databases)
   if (!${JSON.stringify(systemDatabases)}.includes(database))
     for (const { name } of db.getSiblingDB(database).getCollectionInfos({ type: "collection" }))
       if (!name.startsWith("system.")) {

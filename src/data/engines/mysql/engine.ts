@@ -1,5 +1,6 @@
 import { imageOf, serviceEngines, serviceLogin } from "../../../core/model/services.ts"
 import type { Engine } from "../engine.ts"
+import { officialImage } from "./official-image.ts"
 import { readDump } from "./read-dump.ts"
 import { scripts } from "./scripts.ts"
 
@@ -19,6 +20,7 @@ export const mysql: Engine = {
     refusedLogin: /Access denied for user|ER_NOT_SUPPORTED_AUTH_MODE/,
   },
   scripts,
+  officialImage,
   readDump,
   dumpCommand: "mysqldump --single-transaction --routines --events --result-file=FILE DATABASE",
   withoutDurability: {

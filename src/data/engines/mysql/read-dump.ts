@@ -1,7 +1,7 @@
 // Reads the SQL of mysqldump, mariadb-dump and phpMyAdmin, and adapts it to a server that has other users.
-import { serviceLogin as app } from "../../../core/model/services.ts"
+import { serviceLogin } from "../../../core/model/services.ts"
 import { type Edit, editFile, endsOf, fromBytes, incompleteDump, toBytes } from "../dump-file.ts"
-import type { Dump } from "../engine.ts"
+import type { Dump, OwnNames } from "../engine.ts"
 import { type Statement, scanStatements } from "../sql-statements.ts"
 import { lastingEngines, systemDatabases } from "./scripts.ts"
 
@@ -25,7 +25,8 @@ const definer = pattern("DEFINER=NAME(?:@NAME|@``)?")
 /** `database`: the one in use. */
 type Placed = Statement & { readonly database: string }
 
-export async function readDump(file: string, signal: AbortSignal): Promise<Dump> {
+export async function readDump(file: string, signal: AbortSignal, own?: OwnNames): Promise<Dump> {
+  const app = own?.database ?? serviceLogin
   const { head, tail } = await endsOf(file)
   // The second is the last statement that a dump without comments always has.
   if (!/-- Dump completed|=@OLD_COLLATION_CONNECTION/.test(tail)) throw incompleteDump()
@@ -62,7 +63,7 @@ export async function readDump(file: string, signal: AbortSignal): Promise<Dump>
         file,
         [
           ...(sandbox ? [{ start: 0, end: sandbox.length, text: "" }] : []),
-          ...editsFor(statements, renamed ?? (origin && fromBytes(origin)), used.size === 0),
+          ...editsFor(statements, app, renamed ?? (origin && fromBytes(origin)), used.size === 0),
         ],
         signal,
       ),
@@ -71,22 +72,26 @@ export async function readDump(file: string, signal: AbortSignal): Promise<Dump>
 
 function editsFor(
   statements: readonly Placed[],
+  app: string,
   renamed: string | undefined,
   isSingle: boolean,
 ): readonly Edit[] {
+  const appName = `\`${toBytes(app).replaceAll("`", "``")}\``
   let isAppCreated = false
   function adapt({ text, database }: Placed): string {
     const [whole, before = "", verb, named = ""] = onDatabase.exec(text) ?? []
     const target = whole ? unquoted(named) : database
     if (needless.test(text) || systemDatabases.includes(target)) return nothing
     if (!whole)
-      return /^\/\*M?!|^CREATE (?!TABLE)/.test(text) ? requalified(text.replace(definer, ""), renamed) : text
+      return /^\/\*M?!|^CREATE (?!TABLE)/.test(text)
+        ? requalified(text.replace(definer, ""), renamed, appName)
+        : text
     if (target !== app && target !== renamed && !isSingle) return text
-    const own = `${before}${app}${text.slice(whole.length)}`
+    const own = `${before}${appName}${text.slice(whole.length)}`
     if (verb !== "CREATE DATABASE" || isAppCreated) return verb === "DROP DATABASE" ? nothing : own
     // The empty one would keep its own character set.
     isAppCreated = true
-    return `DROP DATABASE ${app}; ${own}`
+    return `DROP DATABASE ${appName}; ${own}`
   }
   return statements.flatMap((statement) => {
     const text = adapt(statement)
@@ -98,7 +103,7 @@ function editsFor(
 const nothing = "DO 0"
 
 /** Makes a view, a trigger or a routine refer to the application's database where it named the old one. */
-function requalified(text: string, renamed: string | undefined): string {
+function requalified(text: string, renamed: string | undefined, app: string): string {
   if (renamed === undefined) return text
   const own = RegExp.escape(toBytes(renamed))
   const strings = String.raw`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"`

@@ -15,7 +15,7 @@ export const lastingEngines: readonly string[] = ["InnoDB", "MyISAM", "Aria", "R
 const sqlList = (names: readonly string[]): string => `('${names.join("', '")}')`
 const plain = (name: string): string => `QUOTE(REPLACE(REPLACE(${name}, '\t', ' '), '\n', ' '))`
 const identifier = (name: string): string => `'\`', REPLACE(${name}, '\`', '\`\`'), '\`'`
-const countStatements = `SELECT CONCAT('SELECT ''table'', ', ${plain("table_schema")}, ', ', ${plain("table_name")},
+export const countStatements = `SELECT CONCAT('SELECT ''table'', ', ${plain("table_schema")}, ', ', ${plain("table_name")},
     ', COUNT(*) FROM ', ${identifier("table_schema")}, '.', ${identifier("table_name")}, ';')
   FROM information_schema.tables WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')
     AND table_schema NOT IN ${sqlList(systemDatabases)} AND engine IN ${sqlList(lastingEngines)}`
@@ -23,6 +23,23 @@ const countStatements = `SELECT CONCAT('SELECT ''table'', ', ${plain("table_sche
 /** An event would change the rows before they are counted. A ping also succeeds if its login is refused. */
 const withServer = (work: string): string => `rm -f "$SOCKETS/server.sock" "$SOCKETS/server.sock.lock"
 ${withPrivateServer(`${mysqld} --skip-networking --event-scheduler=OFF`, `${either("mariadb-admin", "mysqladmin")} --socket="$SOCKETS/server.sock" ping`, work)}`
+
+/** Both programs are given with their login. */
+export const dumpWith = (
+  client: string,
+  dumper: string,
+): string => `names=$(${client} -e "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ${sqlList(systemDatabases)}")
+[ -n "$names" ] || { echo '-- Dump completed'; exit; }
+set -f; IFS='
+'
+${dumper} --max-allowed-packet=1G --loose-set-gtid-purged=OFF --single-transaction --routines --events --hex-blob --databases $names &
+dump=$!
+# ALTER TABLE waits for the dump, and every later query waits behind that.
+while sleep 0.3; kill -0 $dump 2>/dev/null; do
+  [ -z "$(${client} -e "SELECT id FROM information_schema.processlist WHERE state = 'Waiting for table metadata lock' AND time >= 1")" ] ||
+    { kill -KILL $dump; echo 'error: the dump gave way to a statement that locks a table, such as a migration; try again' >&2; exit 1; }
+done
+wait $dump`
 
 export const scripts: Scripts = {
   initialize: `if [ -e "$PROGRAMS/mariadbd" ]
@@ -48,17 +65,7 @@ printf '%s\\n' "$counts" | ${mysqlClient} "$@" >>${reportFile}`,
   probeIntervalMs: 15_000,
   listDatabases: `export MYSQL_PWD="$PASSWORD"; exec ${mysqlClient} -u ${app} -e 'SELECT DISTINCT table_schema FROM information_schema.tables'`,
   dump: `export MYSQL_PWD="$PASSWORD"
-names=$(${mysqlClient} -u ${app} -e "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ${sqlList(systemDatabases)}")
-set -f; IFS='
-'
-${either("mariadb-dump", "mysqldump")} --socket="$SOCKETS/server.sock" -u ${app} --max-allowed-packet=1G --loose-set-gtid-purged=OFF --single-transaction --routines --events --hex-blob --databases $names &
-dump=$!
-# ALTER TABLE waits for the dump, and every later query waits behind that.
-while sleep 0.3; kill -0 $dump 2>/dev/null; do
-  [ -z "$(${mysqlClient} -u ${app} -e "SELECT id FROM information_schema.processlist WHERE state = 'Waiting for table metadata lock' AND time >= 1")" ] ||
-    { kill -KILL $dump; echo 'error: the dump gave way to a statement that locks a table, such as a migration; try again' >&2; exit 1; }
-done
-wait $dump`,
+${dumpWith(`${mysqlClient} -u ${app}`, `${either("mariadb-dump", "mysqldump")} --socket="$SOCKETS/server.sock" -u ${app}`)}`,
   console: `export MYSQL_PWD="$PASSWORD"; exec ${mysqlClient} --column-names --default-character-set=utf8mb4 -u ${app} ${app}`,
   stopSignal: "SIGTERM",
 }

@@ -4,6 +4,7 @@ import { type Address, type Addresses, addressesIn, namesReplica } from "../../a
 import { outputOf } from "../../tool.ts"
 import { isOwnRelation } from "./catalog.ts"
 import { connect, type Session } from "./client.ts"
+import { textsOf } from "./description.ts"
 import { filteredTables } from "./dump.ts"
 import { programsOf } from "./programs.ts"
 import type { Usage } from "./scope.ts"
@@ -112,7 +113,7 @@ async function databaseOf(
   )
   const deciding = selective.length > 0 ? selective : same
   const usage = {
-    logins: same.map(({ login }) => login),
+    logins: address.service?.isFromCompose ? await allRoles(address, signal) : same.map(({ login }) => login),
     path: deciding.flatMap(({ path }) => path),
     primary: deciding.map(({ path }) => path[0] ?? ""),
     isSelective: selective.length > 0,
@@ -122,6 +123,12 @@ async function databaseOf(
   }
   const variables = [...same, ...replicas].map((one) => one.address.variable)
   return { address, serverId, database, variables, searchPath: (selective[0] ?? chosen).searchPath, usage }
+}
+
+/** Init scripts may give the application roles besides the administrator, and nobody else uses its service. */
+async function allRoles(address: Address, signal: AbortSignal): Promise<readonly string[]> {
+  await using session = await connect(address, signal)
+  return await textsOf(session, "SELECT rolname FROM pg_roles WHERE rolname !~ '^pg_'")
 }
 
 /** The neighbours whose addresses lead to the same database. One that cannot be asked may use all that this one does. */

@@ -1,5 +1,6 @@
 import { imageOf, serviceEngines, serviceLogin } from "../../../core/model/services.ts"
 import type { Engine } from "../engine.ts"
+import { officialImage } from "./official-image.ts"
 import { readDump } from "./read-dump.ts"
 import { scripts } from "./scripts.ts"
 
@@ -19,6 +20,7 @@ export const postgresql: Engine = {
     refusedLogin: /password authentication failed|no password supplied|SASL: |SCRAM authentication requires/,
   },
   scripts,
+  officialImage,
   readDump,
   dumpCommand: "pg_dump --format=custom --file=FILE DATABASE",
   withoutDurability: {

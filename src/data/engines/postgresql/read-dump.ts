@@ -1,8 +1,8 @@
 // Reads the SQL of pg_dump and pg_dumpall, and adapts it to a server that has other roles, locales and versions.
-import { serviceLogin as app } from "../../../core/model/services.ts"
+import { serviceLogin } from "../../../core/model/services.ts"
 import { quoted } from "../../../core/model/sql-names.ts"
 import { type Edit, editFile, endsOf, fromBytes, incompleteDump, toBytes } from "../dump-file.ts"
-import type { Dump } from "../engine.ts"
+import type { Dump, OwnNames } from "../engine.ts"
 import { reportFile } from "../shell.ts"
 import { type Statement, scanStatements } from "../sql-statements.ts"
 
@@ -29,8 +29,9 @@ const namedRoles = new RegExp(` (?:TO|FROM|FOR ROLE|USER MAPPING FOR) (${name}(?
 
 /** The new server is empty, has no tablespaces, and may be older than the program that wrote the dump. */
 const needless = pattern(
-  String.raw`(?:DROP |ALTER TABLE (?:IF EXISTS )?(?:ONLY )?QUALIFIED (?:DROP CONSTRAINT|ALTER COLUMN NAME DROP DEFAULT)|\\(?:un)?restrict |SET (?:transaction_timeout|default_tablespace) |(?:CREATE|ALTER|COMMENT ON) TABLESPACE |(?:CREATE|ALTER) ROLE ${app}(?:$| WITH ))`,
+  String.raw`(?:DROP |ALTER TABLE (?:IF EXISTS )?(?:ONLY )?QUALIFIED (?:DROP CONSTRAINT|ALTER COLUMN NAME DROP DEFAULT)|\\(?:un)?restrict |SET (?:transaction_timeout|default_tablespace) |(?:CREATE|ALTER|COMMENT ON) TABLESPACE )`,
 )
+const definedRole = pattern("(?:CREATE|ALTER) ROLE (NAME)(?:$| WITH )")
 
 /** `hasOthers`: an extension or a partitioned table may add rows that the dump does not list for this table. */
 type Table = {
@@ -41,14 +42,18 @@ type Table = {
   isPartitioned: boolean
 }
 
-export async function readDump(file: string, signal: AbortSignal): Promise<Dump> {
+export async function readDump(
+  file: string,
+  signal: AbortSignal,
+  own: OwnNames = { user: serviceLogin, database: serviceLogin },
+): Promise<Dump> {
   const { head, tail, size } = await endsOf(file)
   const isCluster = head.includes("PostgreSQL database cluster dump")
   if (!tail.includes(`PostgreSQL database ${isCluster ? "cluster " : ""}dump complete`))
     throw incompleteDump()
   const tables = new Map<string, Table>()
   const others: Statement[] = []
-  let [database, schema, encoding] = [app, "public", "utf-8"]
+  let [database, schema, encoding] = [own.database, "public", "utf-8"]
   function tableNamed(text: string): Table {
     const name = fromBytes(unquoted(isQualified.test(text) ? text : `${schema}.${text}`), encoding)
     const key = JSON.stringify([database, name])
@@ -75,7 +80,9 @@ export async function readDump(file: string, signal: AbortSignal): Promise<Dump>
     else if (!text.startsWith("SELECT ")) others.push(statement)
   }
   await scanStatements(file, "postgresql", visit, signal)
-  const isOwn = isCluster && createsOwn(createRole, others) && createsOwn(createDatabase, others)
+  const isOwn =
+    isCluster &&
+    [own, own.former ?? own].some((one) => creates(createRole, one.user, others) && hasDatabase(one, others))
   return {
     isOwn,
     tables: [...tables.values()].map(({ database, name, rows, hasOthers, isPartitioned }) => ({
@@ -84,12 +91,19 @@ export async function readDump(file: string, signal: AbortSignal): Promise<Dump>
       min: isPartitioned ? 0 : rows,
       max: hasOthers ? Infinity : rows,
     })),
-    prepare: (renamed) => editFile(file, editsFor(others, { isOwn, renamed, size }), signal),
+    prepare: (renamed) => editFile(file, editsFor(others, { own, isOwn, renamed, size }), signal),
   }
 }
 
-const createsOwn = (what: RegExp, statements: readonly Statement[]): boolean =>
-  statements.some(({ text }) => unquoted(what.exec(text)?.[1] ?? "") === app)
+const names = (what: RegExp, wanted: string, text: string): boolean =>
+  unquoted(what.exec(text)?.[1] ?? "") === toBytes(wanted)
+
+const creates = (what: RegExp, wanted: string, statements: readonly Statement[]): boolean =>
+  statements.some(({ text }) => names(what, wanted, text))
+
+/** Every server has the database postgres, so no dump creates it. */
+const hasDatabase = ({ database }: OwnNames, statements: readonly Statement[]): boolean =>
+  database === "postgres" || creates(createDatabase, database, statements)
 
 const encodings: Readonly<Record<string, string>> = {
   LATIN1: "iso-8859-1",
@@ -105,15 +119,21 @@ function connectedDatabase(command: string): string {
   return fromBytes(/^dbname='(.*)'$/s.exec(argument)?.[1]?.replace(/\\(.)/g, "$1") ?? argument)
 }
 
-type Plan = { readonly isOwn: boolean; readonly renamed: string | undefined; readonly size: number }
+type Plan = {
+  readonly own: OwnNames
+  readonly isOwn: boolean
+  readonly renamed: string | undefined
+  readonly size: number
+}
 
-function editsFor(statements: readonly Statement[], { isOwn, renamed, size }: Plan): readonly Edit[] {
+function editsFor(statements: readonly Statement[], { own, isOwn, renamed, size }: Plan): readonly Edit[] {
   const texts = statements.map(({ text }) => text)
   const edits = statements.flatMap(({ start, end, text }) => {
-    const adapted = adapt(text, isOwn)
+    // The server has its administrator already, with the password that is in effect.
+    const adapted = names(definedRole, own.user, text) ? "" : adapt(text, isOwn)
     return adapted === text ? [] : { start, end, text: adapted }
   })
-  const createsApp = createsOwn(createDatabase, statements)
+  const [app, createsApp] = [toBytes(quoted(own.database)), hasDatabase(own, statements)]
   // The script begins in the database postgres.
   const before = [
     ...(isOwn ? [] : rolesIn(texts)).map((role) =>

@@ -5,7 +5,7 @@ import { importFile, reportFile, withPrivateServer } from "../shell.ts"
 import { encodedDatabases, faultsSql, nameIfUsedSql, sortOrderSql, tablesSql } from "./examination.ts"
 
 const pgLogin = `export PGUSER=${app} PGPASSWORD="$PASSWORD" PGPORT="$PORT" PGHOST=127.0.0.1 PGCONNECT_TIMEOUT=20`
-const psql = "psql -X -qAt -v ON_ERROR_STOP=1 -v VERBOSITY=terse"
+export const psql = "psql -X -qAt -v ON_ERROR_STOP=1 -v VERBOSITY=terse"
 
 /** No other server has this storage, but after a reboot another process may have the ID in the lock files. */
 const unlock = 'rm -f db/postmaster.pid "$SOCKETS/.s.PGSQL.$PORT.lock"'
@@ -13,10 +13,12 @@ const unlock = 'rm -f db/postmaster.pid "$SOCKETS/.s.PGSQL.$PORT.lock"'
 const withServer = (settings: string, work: string): string => `${pgLogin}; PGHOST="$SOCKETS"; ${unlock}
 ${withPrivateServer(`postgres -D db "$@" -h "" -p "$PORT" -k "$SOCKETS" ${settings}`, "pg_isready", work)}`
 
-const inEachDatabase = (
+/** `first`: the database in which the others are listed. */
+export const inEachDatabase = (
+  first: string,
   ...queries: readonly string[]
 ): string => `export PGCLIENTENCODING=UTF8 PGOPTIONS='-c statement_timeout=0 -c role=none'
-names=$(${psql} -d ${app} -c ${shellQuoted(encodedDatabases)})
+names=$(${psql} -d ${first} -c ${shellQuoted(encodedDatabases)})
 for name in $names; do printf '%s\\n' ${shellQuoted(queries.join("\n"))} | ${psql} "postgresql:///$name"; done`
 
 export const scripts: Scripts = {
@@ -35,15 +37,15 @@ ${psql} -d ${app} -c ANALYZE`,
   ),
   examine: withServer(
     "-c autovacuum=off",
-    `${inEachDatabase(tablesSql, sortOrderSql, faultsSql)} >>${reportFile}`,
+    `${inEachDatabase(app, tablesSql, sortOrderSql, faultsSql)} >>${reportFile}`,
   ),
   serve: `${unlock}; ln -sf ".s.PGSQL.$PORT" "$SOCKETS/server.sock"
 exec postgres -D db "$@" -h "$BIND" -p "$PORT" -k "$SOCKETS"`,
   // It needs no connection slot, of which the application may have taken all.
   probe: `${pgLogin}; exec pg_isready -d postgres -t 20`,
   probeIntervalMs: 15_000,
-  listDatabases: `${pgLogin}; ${inEachDatabase(nameIfUsedSql)}`,
-  findFaults: `${pgLogin}; ${inEachDatabase(faultsSql)}`,
+  listDatabases: `${pgLogin}; ${inEachDatabase(app, nameIfUsedSql)}`,
+  findFaults: `${pgLogin}; ${inEachDatabase(app, faultsSql)}`,
   dump: `${pgLogin}; exec pg_dumpall`,
   console: `${pgLogin}; exec psql -X -v ON_ERROR_STOP=1 -d ${app}`,
   stopSignal: "SIGINT",

@@ -51,7 +51,7 @@ export async function reachCopy(
     ...source.address,
     host: `/proc/${process.pid}/fd/${sockets}`,
     port: "5432",
-    password: standInPassword,
+    password: source.live.service?.isFromCompose ? source.live.password : standInPassword,
     sslMode: "disable",
   }
   // A session in the copy itself would keep a command from dropping it.

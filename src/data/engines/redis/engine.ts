@@ -1,5 +1,6 @@
 import { imageOf, serviceEngines } from "../../../core/model/services.ts"
 import type { Engine } from "../engine.ts"
+import { officialImage } from "./official-image.ts"
 import { readDump } from "./read-dump.ts"
 import { scripts } from "./scripts.ts"
 
@@ -18,6 +19,7 @@ export const redis: Engine = {
     refusedLogin: /\b(NOAUTH|WRONGPASS)\b|redis\.exceptions\.AuthenticationError/,
   },
   scripts,
+  officialImage,
   readDump,
   dumpCommand: "redis-cli --rdb FILE",
   image: imageOf({ engine: "redis" }),

@@ -18,6 +18,12 @@ const saves = `${redisClient} config get save | grep -q '^[0-9]'`
 const withServer = (work: string): string => `${addModules}
 ${withPrivateServer(`${redisServer} --port 0 --maxmemory 0 --replicaof 127.0.0.1 0`, redisPing, work)}`
 
+export const countKeysWith = (
+  client: string,
+): string => `${client} info keyspace | while IFS=':=,' read -r name _ keys _ expiring _; do
+  case $name in db*) printf 'table\\t%s\\tkeys\\t%s\\t%s\\n' "\${name#db}" "$keys" "$expiring" >>${reportFile} ;; esac
+done`
+
 /** It may hold a queue of jobs, so each write is on the disk before it is acknowledged. */
 export const scripts: Scripts = {
   initialize: `printf '%s\\n' "requirepass $PASSWORD" 'appendonly yes' 'appendfsync always' 'save ""' 'unixsocketperm 777' 'repl-diskless-sync-delay 0' >redis.conf`,
@@ -26,9 +32,7 @@ export const scripts: Scripts = {
 ${withServer(`if ${appends}; then rm -f dump.rdb; else rm -f appendonly.aof; ${saves} || rm -f dump.rdb; fi`)}`,
   examine: withServer(
     `${appends} || ${saves} || printf 'volatile\\nnote\\tIts args turn persistence off, so it starts empty.\\n' >>${reportFile}
-${redisClient} info keyspace | while IFS=':=,' read -r name _ keys _ expiring _; do
-  case $name in db*) printf 'table\\t%s\\tkeys\\t%s\\t%s\\n' "\${name#db}" "$keys" "$expiring" >>${reportFile} ;; esac
-done`,
+${countKeysWith(redisClient)}`,
   ),
   serve: `${addModules}
 exec ${redisServer} --bind "$BIND" --port "$PORT"`,

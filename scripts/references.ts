@@ -5,6 +5,7 @@ import type { Definition } from "../src/api/contract/definition.ts"
 import { type Operation, type Token, tokenFor } from "../src/api/contract/operation.ts"
 import { reads } from "../src/api/contract/reads.ts"
 import { createProgram } from "../src/cli/program.ts"
+import { serviceRows, topLevelRows } from "../src/config/compose/keys.ts"
 import {
   endpointWords,
   fieldWords,
@@ -46,6 +47,8 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
       ["operation", "no token", "push token", "server's token", "people with the role", "form on a page"],
       ...operations.map((operation) => [addressOf(operation), ...accessTo(operation)]),
     ],
+    "compose service keys": composeKeys(serviceRows),
+    "compose top keys": composeKeys(topLevelRows),
     ...judgeTables(),
     ...verificationTables(),
     "file words": wordsOf(fileWords),
@@ -80,8 +83,19 @@ const limitOf = ({ name, unit, max, bring }: Input): readonly Promise<Row>[] =>
 
 const wordsOf = (lists: Readonly<Record<string, WordList>>): readonly Row[] => [
   ["Meaning", "Words"],
-  ...Object.values(lists).map(({ reason, words }) => [reason, words.map((word) => `\`${word}\``).join(", ")]),
+  ...Object.values(lists).map(({ reason, words }) => [reason, quoted(words)]),
 ]
+
+const composeKeys = (rows: typeof serviceRows): readonly Row[] => [
+  ["Keys", "Treatment", "Note"],
+  ...rows.map(([keys, { treatment, note, except }]) => [
+    quoted(keys.split(" ")),
+    except ? `${treatment}, except ${quoted(except)}` : treatment,
+    note,
+  ]),
+]
+
+const quoted = (words: readonly string[]): string => words.map((word) => `\`${word}\``).join(", ")
 
 const addressOf = ({ method, path }: Operation): string => `\`${method.toUpperCase()} ${path}\``
 

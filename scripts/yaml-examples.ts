@@ -17,6 +17,7 @@ export const documentedKeys = Map.groupBy(
 
 /** The names that examples give to the entries of a map. */
 const entryNames: Readonly<Record<string, string>> = {
+  "compose.services": "app",
   processes: "worker",
   services: "db",
   tests: "smoke",
@@ -26,6 +27,12 @@ const entryNames: Readonly<Record<string, string>> = {
   "metrics.list": "orders",
   "judge.metrics": "error_rate",
   "autonomy.regions": "production",
+}
+
+/** Keys that the schema cannot require, because a file with `compose` may do without them. */
+const usualKeys: Readonly<Record<string, (path: string) => readonly string[]>> = {
+  release: (path) => (path === "release.atStart" ? [] : ["run"]),
+  "processes.NAME": () => ["start"],
 }
 
 const production = { name: "production", listen: 8102 }
@@ -53,7 +60,10 @@ function nested(path: string, value: unknown, beside: Fragment = {}, region?: "s
 /** With several forms of the map, those of the first form that has the key. */
 function requiredSiblings(path: string, parent: string): Fragment {
   const { required = [] } = documentedKeys.get(path)?.[0] ?? {}
-  return Object.fromEntries(required.map((name) => [name, descriptions[`${parent}.${name}`]?.example]))
+  const usual = usualKeys[parent]?.(path) ?? []
+  return Object.fromEntries(
+    [...required, ...usual].map((name) => [name, descriptions[`${parent}.${name}`]?.example]),
+  )
 }
 
 const isMap = (value: unknown): value is Fragment => value?.constructor === Object

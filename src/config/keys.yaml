@@ -60,7 +60,7 @@ build.timeout:
   about: The time after which the build fails.
   rollback: restored
   loses: []
-  default: 10m
+  otherwise: "`10m`, or `30m` with `compose`"
   example: 20m
 build.env:
   about: Environment variables for the build. `NODE_VERSION`, `PNPM_VERSION` and `YARN_VERSION` choose the versions of those programs.
@@ -116,7 +116,7 @@ compose:
   about: Runs the containers of a Compose file, instead of `start`. It needs Docker on one server per region, and the built-in router.
   rollback: restored
   loses: [folder, service]
-  see: deploy/compose.md
+  see: reference/compose-keys.md
   example: { services: { web: { role: instance, port: 80 } } }
 compose.files:
   about: The Compose files, of which later ones override earlier ones. They are read from each commit.
@@ -275,11 +275,13 @@ release.service:
   rollback: unused
   loses: [unchecked]
   otherwise: the first instance container that has a build
+  with: { compose: { services: { web: { role: instance, port: 80 } } } }
   example: web
 release.atStart:
   about: With `compose`, says that the application migrates when it starts. One instance then starts in place of a command, so that `copy` can try it.
   rollback: unused
   loses: []
+  with: { compose: { services: { web: { role: instance, port: 80 } } } }
   example: true
 release.timeout:
   about: The time after which the command fails, from `1s` to `24h`.
@@ -356,6 +358,7 @@ processes.NAME.service:
   rollback: restored
   loses: [unchecked]
   otherwise: the container of the release command
+  with: { compose: { services: { web: { role: instance, port: 80 } } } }
   example: web
 processes.NAME.size:
   about: The number of instances in each region.

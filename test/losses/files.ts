@@ -72,7 +72,10 @@ export const edited = (file: File, all: readonly Edit[]): File =>
     return "policy" in read(after) ? after : before
   }, file)
 
-export const keyPaths = Object.keys(descriptions)
+/** These files have `start`, which excludes `compose`. src/config/compose/losses.test.ts covers its keys. */
+export const keyPaths = Object.entries(descriptions).flatMap(([path, described]) =>
+  path.startsWith("compose") || described.with?.compose ? [] : path,
+)
 export const passwordKeys = ["PASSWORD", "OTHER_PASSWORD", "SANDBOX_PASSWORD", "PREVIEW_PASSWORD"]
 
 const folders = ["data", "storage", "uploads", "data/files", "storage/files", "var/lib"]

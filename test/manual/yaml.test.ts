@@ -11,11 +11,11 @@ function read(text: string) {
   const missing = [
     !keys.version && "version: 1",
     !keys.app && "app: shop",
-    !keys.start && !keys.static && !keys.build?.dockerfile && "start: node server.js",
+    !keys.start && !keys.static && !keys.compose && !keys.build?.dockerfile && "start: node server.js",
     !keys.regions &&
       "regions: [{ name: sandbox, listen: 8101 }, { name: production, listen: 8102, size: 2 }]",
   ]
-  return readPolicy([text, ...missing.filter(Boolean)].join("\n"), { file: "immunity.yaml" })
+  return readPolicy([text, ...missing.filter(Boolean)].join("\n"), { file: "immunity.yaml", files: "unread" })
 }
 
 const errorsOf = (text: string) => {

@@ -6,8 +6,6 @@ import { publishedSchema } from "../../config/published-schema.ts"
 import { readPolicy } from "../../config/read-policy.ts"
 import { unavailableProtections } from "../../config/signals.ts"
 import { decodeText } from "../../core/model/decode-text.ts"
-import type { Policy } from "../../core/model/policy.ts"
-import { describeService } from "../../core/model/services.ts"
 import { treatments } from "../../core/rollout/treatment.ts"
 import { workingFiles } from "../../lib/commit-files.ts"
 import { exit, Stop } from "../../lib/exit.ts"
@@ -17,6 +15,7 @@ import { deployedApps } from "../../tools/init/deployed-apps.ts"
 import { conflictsWith } from "./conflicts.ts"
 import { describeLoss, lossesOfFile } from "./file-losses.ts"
 import { addInitCommand } from "./init/command.ts"
+import { whatRuns } from "./what-runs.ts"
 
 /** Commands that need no server. */
 export function addConfigCommands(program: Command): void {
@@ -68,7 +67,7 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
             ok: true,
             problems: read.warnings,
             regions: treatments(read.policy),
-            runs: commandsOf(read.policy),
+            runs: whatRuns(read.policy),
             besides: conflictsWith(read.policy, apps),
             unavailable: unavailableProtections(read.policy),
             losses: lossesOfFile(resolve(file), read.policy),
@@ -100,21 +99,3 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
   }
   if (found.some(({ ok }) => !ok)) process.exitCode = exit.config
 }
-
-const commandsOf = ({ releaseCommand, processes = [], schedules = [], run }: Policy): readonly string[] => [
-  ...(run.services ?? []).map(
-    ({ name, definition, variables }) =>
-      `service ${name} (one per region): ${describeService(definition)}, in ${Object.keys(variables).join(", ")}`,
-  ),
-  ...(releaseCommand
-    ? [`release command (once per region, before instances start): ${releaseCommand.command}`]
-    : []),
-  ...processes.map(
-    ({ name, size, recreate, start }) =>
-      `process ${name} (${size} per region${recreate ? ", recreate" : ""}): ${start}`,
-  ),
-  ...schedules.map(
-    ({ name, cron, regions, start }) =>
-      `scheduled command ${name} ("${cron.expression}" in ${cron.zone}, only in ${regions.join(", ")}): ${start}`,
-  ),
-]

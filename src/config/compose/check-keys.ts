@@ -1,6 +1,6 @@
 import { didYouMean } from "../problem.ts"
 import { type KeyRule, serviceRows, topLevelRows } from "./keys.ts"
-import type { Report } from "./report.ts"
+import { maxReported, type Report } from "./report.ts"
 import { entriesOf, isAbsent, itemsOf, type Tree, textIn } from "./yaml-tree.ts"
 
 type Node = { rule?: KeyRule; readonly below: Map<string, Node> }
@@ -39,7 +39,7 @@ function checkBelow(node: Node, tree: Tree, report: Report): void {
 function checkKey(parent: Node, key: string, value: Tree, report: Report): void {
   const node = parent.below.get(key) ?? parent.below.get("*")
   if (!node) {
-    if (!key.startsWith("x-"))
+    if (!key.startsWith("x-") && report.errors.size < maxReported)
       report.refuse(
         value,
         `Compose has no such key, so remove or correct it.${didYouMean(key.slice(0, 100), [...parent.below.keys()])}`,

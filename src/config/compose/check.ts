@@ -82,6 +82,8 @@ function checkDeclaration(yaml: Yaml, file: File, name: string, declaration: Dec
         [key],
         `${key} does not apply to ${name}, whose role is ${role}; remove it, or use the role ${roles[0]}`,
       )
+  if (role === "service" && declaration.data?.some((one) => typeof one !== "string"))
+    report("C210", ["data"], "a service keeps only whole folders; list the folder that contains the file")
   if (declaration.strip && declaration.path === undefined)
     report("C210", ["strip"], "strip removes the value of path from requests; add path, or remove strip")
   if (role === "worker" && !new RegExp(processNamePattern).test(name))

@@ -67,10 +67,14 @@ function envFilesOf(product: Product, service: Tree): ComposeContainer["envFiles
   const files = itemsOf(at(service, "env_file")).map((item) => {
     const long = item.kind === "mapping" ? item : undefined
     const path = fixedPathIn(long ? (at(long, "path") ?? wrong(long, "add the key path")) : item)
-    return defined({ path, entries: committedEntries(product, path, fixedAt(long, "format") === "raw") })
+    return [path, fixedAt(long, "format") === "raw"] as const
   })
-  return [...new Map(files.map((file) => [file.path, file])).values()]
+  return [...new Map(files)].map(([path, isRaw]) =>
+    defined({ path, entries: committedEntries(product, path, isRaw) }),
+  )
 }
+
+const maxEnvCharacters = 100_000
 
 /** Undefined for a file that is not committed. */
 export function committedEntries(
@@ -80,7 +84,10 @@ export function committedEntries(
 ): readonly Assignment[] | undefined {
   if (commit.find(path).kind !== "file") return undefined
   const text = commit.read(path)
-  if (text === undefined) throw new Mistake(`${path} is larger than 1 MB; shorten it`)
+  if (text === undefined || text.length > maxEnvCharacters)
+    throw new Mistake(
+      `${path} has more than ${maxEnvCharacters.toLocaleString("en")} characters; move long values into mounted files`,
+    )
   const entries = parseEnvFile(text, isRaw)
   for (const { name, value = "" } of entries) {
     const problem = templateProblem(value)

@@ -1,11 +1,11 @@
 // Reads single values of a service: as templates, or with the variables that are known when the file is read.
 import type { Assignment, Template, Words } from "../../core/model/compose/model.ts"
 import { partsOf, splitWords } from "../../core/model/compose/templates.ts"
+import { maxNesting } from "./interpolate.ts"
 import { resolvePath } from "./paths.ts"
 import { at, entriesOf, itemsOf, type Tree, valueIn, wrong } from "./yaml-tree.ts"
 
 const maxLength = 100_000
-const maxNesting = 20
 
 export function templateIn(tree: Tree): Template {
   if (tree.kind !== "text") return wrong(tree, "write a string, in quotes if it contains a colon")

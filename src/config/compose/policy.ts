@@ -1,4 +1,6 @@
 // From the key `compose` and the commit's Compose files to their part of a policy.
+
+import { Value } from "typebox/value"
 import type {
   ComposeContainer,
   ComposeImage,
@@ -10,6 +12,7 @@ import { maxima } from "../../core/model/maxima.ts"
 import type { Policy, ProcessPolicy } from "../../core/model/policy.ts"
 import type { ServicePolicy } from "../../core/model/services.ts"
 import { isReservedVariable } from "../../core/releases/job-variables.ts"
+import { ComposeContainerFields } from "../../ports/compose-schemas.ts"
 import type { CommitFiles } from "../../ports/source.ts"
 import type { Yaml } from "../document.ts"
 import type { File, Pins } from "../schema.ts"
@@ -29,7 +32,7 @@ import { defined, integerIn } from "./fields.ts"
 import { mountsOf } from "./mounts.ts"
 import { openProduct } from "./open-product.ts"
 import type { Member, Product } from "./product.ts"
-import { Report } from "./report.ts"
+import { maxReported, Report } from "./report.ts"
 import { type Listener, routesOf } from "./routes.ts"
 import { composeService } from "./services.ts"
 import { at, Mistake, wrong } from "./yaml-tree.ts"
@@ -44,7 +47,8 @@ export type ComposePolicy = {
 
 type Part = Listener & { readonly baseImage: string | undefined }
 
-const maxReported = 50
+/** The containers are part of every release in the journal, and of every message to an agent. */
+const maxCharacters = 200_000
 
 /** Reports its problems to `yaml`, and is undefined if there are errors. */
 export function readCompose(
@@ -80,6 +84,7 @@ function policyOf(product: Product, file: File, pins: Pins): ComposePolicy | und
     }
   })
   const all = parts.map(({ container }) => container)
+  checkSize(all)
   const services = parts.flatMap(
     (part) => (part.member.role === "service" && report.attempt(() => serviceOf(product, part, pins))) || [],
   )
@@ -133,6 +138,24 @@ function partsOf(product: Product): readonly Part[] {
     }
     return report.attempt(read) ?? []
   })
+}
+
+function checkSize(containers: readonly ComposeContainer[]): void {
+  let characters = 0
+  for (const container of containers) {
+    characters += JSON.stringify(container).length
+    if (characters > maxCharacters)
+      throw new Mistake(
+        `the services with their env files exceed ${maxCharacters.toLocaleString("en")} characters; move long values into mounted files`,
+      )
+    const [error] = Value.Check(ComposeContainerFields, container)
+      ? []
+      : Value.Errors(ComposeContainerFields, container)
+    if (error)
+      throw new Mistake(
+        `${container.name}: ${error.instancePath.slice(1)} ${error.message}; correct it in the Compose file`,
+      )
+  }
 }
 
 function withDefaults(

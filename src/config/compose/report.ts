@@ -1,6 +1,9 @@
 import { errorText } from "../../lib/error-text.ts"
 import { describeMistake, Mistake, type Tree } from "./yaml-tree.ts"
 
+/** More errors or warnings are not shown. */
+export const maxReported = 50
+
 /** Collects what is wrong with the Compose files, so that one run names all of it. */
 export class Report {
   readonly errors = new Set<string>()

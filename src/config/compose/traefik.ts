@@ -1,7 +1,7 @@
 // Reads routes from Traefik's labels. Whatever may protect a route stops the release, unless the owner has named it.
 import type { ComposeRoute, Template } from "../../core/model/compose/model.ts"
 import { committedEntries } from "./containers.ts"
-import { defined, fixedPathIn, flagIn, integerIn, templateIn } from "./fields.ts"
+import { defined, fixedPathIn, flagIn, integerIn, optional, templateIn } from "./fields.ts"
 import { interpolate } from "./interpolate.ts"
 import type { Member, Product } from "./product.ts"
 import { matchesOf } from "./traefik-rule.ts"
@@ -38,10 +38,15 @@ export function traefikRoutes(
     const label = (key: string): Tree | undefined => labels.get(`traefik.http.routers.${name}.${key}`)
     return { label, ...effectsOf(product, member, label("middlewares")) }
   })
-  // The router that only sends HTTP to HTTPS has a twin that does the work.
-  const serving = routers.some(({ redirects }) => !redirects)
-    ? routers.filter(({ redirects }) => !redirects)
-    : routers
+  // A router without TLS that only sends HTTP to HTTPS has a twin that does the work.
+  const working = routers.filter(
+    ({ redirects, label }) =>
+      !redirects ||
+      label("tls") ||
+      label("tls.certresolver") ||
+      /secure|https/.test(optional(label("entrypoints"), textIn) ?? ""),
+  )
+  const serving = working.length > 0 ? working : routers
   return serving.flatMap(({ label, prefixes }) => {
     const rule = label("rule")
     if (rule && replaced)
@@ -148,7 +153,6 @@ function serverOf(
 /** `list` names middlewares, which the labels of any service may define. */
 export function effectsOf(product: Product, member: Member, list: Tree | undefined): Effects {
   if (!list) return { prefixes: [], redirects: false }
-  const definitions = [...product.services.values()].flatMap((service) => [...labelsOf(product, service)])
   const waived = member.declared.ignoreMiddlewares?.map((one) => one.toLowerCase()) ?? []
   const namesIn = (tree: Tree): readonly string[] =>
     textIn(tree)
@@ -163,13 +167,10 @@ export function effectsOf(product: Product, member: Member, list: Tree | undefin
       product.report.ignore(list, `${name} is listed under ignoreMiddlewares`)
       continue
     }
-    const start = `traefik.http.middlewares.${name.toLowerCase().replace(/@(docker|swarm)$/, "")}.`
-    const settings = definitions.flatMap(([key, tree]) =>
-      key.startsWith(start) ? [[key.slice(start.length), tree] as const] : [],
-    )
+    const settings = middlewaresOf(product).get(name.toLowerCase().replace(/@(docker|swarm)$/, "")) ?? []
     if (settings.length === 0)
       product.report.refuse(list, `no label defines it, so ${accessFix(member.name, name)}`)
-    for (const [key, tree] of settings)
+    for (const { key, tree } of settings)
       if (key === "chain.middlewares") for (const one of namesIn(tree)) names.add(one)
       else if (key === "stripprefix.prefixes")
         prefixes.push(
@@ -185,6 +186,25 @@ export function effectsOf(product: Product, member: Member, list: Tree | undefin
       else product.report.refuse(list, accessFix(member.name, name))
   }
   return { prefixes, redirects }
+}
+
+type Middlewares = ReadonlyMap<string, readonly { readonly key: string; readonly tree: Tree }[]>
+
+const knownMiddlewares = new WeakMap<Product, Middlewares>()
+
+/** The settings of each middleware by its name. They are collected once, because every router may ask. */
+function middlewaresOf(product: Product): Middlewares {
+  const collect = (): Middlewares => {
+    const labels = [...product.services.values()].flatMap((service) => [...labelsOf(product, service)])
+    const settings = labels.flatMap(([label, tree]) => {
+      const [, name, key] = /^traefik\.http\.middlewares\.([^.]+)\.(.+)/.exec(label) ?? []
+      return name && key ? { name, key, tree } : []
+    })
+    return Map.groupBy(settings, ({ name }) => name)
+  }
+  const all = knownMiddlewares.get(product) ?? collect()
+  knownMiddlewares.set(product, all)
+  return all
 }
 
 function isStripped(prefix: Template | undefined, prefixes: readonly Template[], rule: Tree): boolean {

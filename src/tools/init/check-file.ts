@@ -33,6 +33,11 @@ export async function checkFile(
   const read = readPolicy(text, { file, files: () => workingFiles(file) })
   if ("problems" in read) throw new Stop(exit.config, printProblems(read.problems, text))
   const { policy } = read
+  if (policy.run.compose)
+    throw new Stop(
+      exit.usage,
+      `init --check cannot try a file with compose; check it with: immunity validate`,
+    )
   const folder = resolve(policy.build.root ?? ".")
   const [project, values] = [projectIn(folder), productionValues()]
   const plan = planOf(policy, project, Object.keys(values))

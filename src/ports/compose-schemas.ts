@@ -119,5 +119,6 @@ export const ComposeRunFields = object({
   containers: list(ComposeContainerFields),
   routes: list(Route),
   main: name,
+  productionHosts: maybe(list(text)),
   isWorker: flag,
 })

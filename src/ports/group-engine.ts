@@ -5,6 +5,19 @@ import type { SessionSpec } from "../core/model/session.ts"
 import type { Instant } from "../core/model/time.ts"
 import type { ContainerSpec, DataLink } from "./containers.ts"
 
+/** A release of Compose files on this server. */
+export type GroupArtifact = {
+  /** By service. */
+  readonly images: Readonly<Record<string, Digest>>
+  /** The read-only folder with the commit's files. */
+  readonly tree: string
+  /** See `Provenance.builtFor`. */
+  readonly builtFor: readonly string[]
+}
+
+/** `routes` have no variables. `headers` are added to every response. */
+export type FrontSettings = { readonly routes: readonly ComposeRoute[]; readonly headers: readonly string[] }
+
 export type MemberMount = { readonly target: string; readonly isReadOnly?: boolean | undefined } & (
   | { readonly kind: "path"; readonly source: string }
   /** A volume of the group, which the engine fills from the image. */
@@ -50,9 +63,9 @@ export interface GroupEngine {
   requireSupport(signal: AbortSignal): Promise<void>
   createNetwork(group: GroupPlace, signal: AbortSignal): Promise<void>
   create(group: GroupPlace, member: MemberSpec, signal: AbortSignal): Promise<void>
-  /** The settings with which any image runs Immunity's own proxy, for routes without variables. Its files are written into `folder`. */
+  /** The settings with which any image runs Immunity's own proxy. Its files are written into `folder`. */
   front(
-    routes: readonly ComposeRoute[],
+    settings: FrontSettings,
     folder: string,
   ): Promise<Pick<MemberSpec, "entrypoint" | "command" | "user" | "env" | "mounts" | "options">>
   /** Throws `StartRefused` unless a later attempt may succeed. */

@@ -7,6 +7,8 @@ export type Provenance = {
   readonly image: Digest
   /** Set for a release of Compose files: its images, by service. `image` is then the digest of these and the tree. */
   readonly parts?: Readonly<Record<string, Digest>> | undefined
+  /** The hosts of the URLs among its build arguments. */
+  readonly builtFor?: readonly string[] | undefined
   readonly commit: CommitId
   readonly job: JobId
   /** The digest of the source tree that was built. */

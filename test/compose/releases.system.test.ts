@@ -42,9 +42,13 @@ describe.skipIf(!engine)("a product that runs from its Compose file", () => {
   }
 
   const imageOf = (service: string) =>
-    new Set(engine.command("ps", "--filter", `name=_${service}$`, "--format", "{{.Image}}").trim().split("\n"))
+    new Set(
+      engine.command("ps", "--filter", `name=_${service}$`, "--format", "{{.Image}}").trim().split("\n"),
+    )
 
-  it("keeps its data, rebuilds only what has changed, and names the container at fault", { timeout: 15 * slowMinute }, async () => {
+  it("keeps its data, rebuilds only what has changed, and names the container at fault", {
+    timeout: 15 * slowMinute,
+  }, async () => {
     const { cluster, text, immunity } = await open("compare: none, bake: 20s")
     expect(await text("/")).toContain("Notes 1")
     expect(await text("/api/any/notes/milk", "POST")).toBe("milk\n")
@@ -56,16 +60,25 @@ describe.skipIf(!engine)("a product that runs from its Compose file", () => {
     expect([imageOf("web").size, imageOf("proxy").size, imageOf("api").size]).toEqual([1, 1, 2])
     await expect.poll(() => text("/api/any/bot")).toBe("bot 1 saw 1 hello\nbot 2 saw 2 hello\n")
 
-    expect(await immunity("run", "papi", "--yes", "--reason", "x", "--", "cat", "notes/all")).toMatchObject({ code: 0, stdout: expect.stringContaining("milk") })
+    expect(await immunity("run", "papi", "--service", "api", "--", "cat", "notes/all")).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining("milk"),
+    })
     expect((await immunity("logs", "papi")).stdout).toMatch(/proxy │ .*"POST|proxy │ .*"GET/)
 
-    const broken = cluster.commit("Break the API", "none", { "api/api.js": 'throw new Error("no such column")' })
+    const broken = cluster.commit("Break the API", "none", {
+      "api/api.js": 'throw new Error("no such column")',
+    })
     await cluster.climb(broken, ["failed", "rolled-back"])
-    expect((await cluster.rollout(3)).summary.sentence).toMatch(/its container api exited with code 1: Error: no such column/)
+    expect((await cluster.rollout(3)).summary.sentence).toMatch(
+      /its container api exited with code 1: Error: no such column/,
+    )
     expect(await text("/api/any/notes")).toBe("milk\n")
     await immunity("unlock", "papi", "--reason", "x", "--yes")
 
-    const crashing = cluster.commit("Crash later", "none", { "api/api.js": api(2, 'if (what === "crash") process.exit(3)') })
+    const crashing = cluster.commit("Crash later", "none", {
+      "api/api.js": api(2, 'if (what === "crash") process.exit(3)'),
+    })
     await cluster.climb(crashing, "baking")
     await cluster.until(
       "the rollback",
@@ -75,42 +88,63 @@ describe.skipIf(!engine)("a product that runs from its Compose file", () => {
       },
       4 * slowMinute,
     )
-    expect((await cluster.rollout(4)).summary).toMatchObject({ word: "Rolled back", sentence: expect.stringContaining("its container api exited with code 3") })
+    expect((await cluster.rollout(4)).summary).toMatchObject({
+      word: "Rolled back",
+      sentence: expect.stringContaining("its container api exited with code 3"),
+    })
     await immunity("unlock", "papi", "--reason", "x", "--yes")
 
     const renamed = composeFile.replaceAll('"notes:', '"files:').replace("  notes:", "  files:")
-    const losing = cluster.commit("Rename the volume", "none", { "compose.yml": renamed, "api/api.js": api(2) })
-    const halted = await cluster.until("the halt", async () => (await cluster.rollout(5)).summary.word === "Halted" || undefined, 2 * slowMinute)
+    const losing = cluster.commit("Rename the volume", "none", {
+      "compose.yml": renamed,
+      "api/api.js": api(2),
+    })
+    const halted = await cluster.until(
+      "the halt",
+      async () => (await cluster.rollout(5)).summary.word === "Halted" || undefined,
+      2 * slowMinute,
+    )
     expect(halted).toBe(true)
-    const accepted = await immunity("accept", "papi#5", "move volumes/notes to volumes/files", "--reason", "x", "--yes")
+    const accepted = await immunity(
+      "accept",
+      "papi#5",
+      "move volumes/notes to volumes/files",
+      "--reason",
+      "x",
+      "--yes",
+    )
     expect(accepted, accepted.stderr).toMatchObject({ code: 0 })
     await cluster.climb(losing, "succeeded")
     expect(await text("/api/any/notes")).toBe("milk\n")
   })
 
-  it.skipIf(noBrowser)("gives no browser the page of one release and the API of another", { timeout: 10 * slowMinute }, async () => {
-    const { cluster, site } = await open("canary: [50%, 100%], pause: 10s, compare: none, bake: 5s")
-    const browser = await openBrowser()
-    onTestFinished(() => browser.close())
-    const tabs: Page[] = []
-    const visit = async () => {
-      const tab = await (await browser.newContext()).newPage()
-      expect((await tab.goto(site))?.status()).toBe(200)
-      tabs.push(tab)
-      return tab
-    }
-    const [old, reloaded] = [await visit(), await visit()]
+  it.skipIf(noBrowser)(
+    "gives no browser the page of one release and the API of another",
+    { timeout: 10 * slowMinute },
+    async () => {
+      const { cluster, site } = await open("canary: [50%, 100%], pause: 10s, compare: none, bake: 5s")
+      const browser = await openBrowser()
+      onTestFinished(() => browser.close())
+      const tabs: Page[] = []
+      const visit = async () => {
+        const tab = await (await browser.newContext()).newPage()
+        expect((await tab.goto(site))?.status()).toBe(200)
+        tabs.push(tab)
+        return tab
+      }
+      const [old, reloaded] = [await visit(), await visit()]
 
-    const second = cluster.commit("Change both", "none", filesOf(2))
-    await cluster.climb(second, "shifting")
-    for (let count = 0; count < 6; count++) await visit()
-    await cluster.climb(second, "succeeded")
-    const before = await reloaded.evaluate("calls")
-    await reloaded.reload()
-    await expect.poll(() => reloaded.evaluate("calls.length")).toBeGreaterThan(2)
+      const second = cluster.commit("Change both", "none", filesOf(2))
+      await cluster.climb(second, "shifting")
+      for (let count = 0; count < 6; count++) await visit()
+      await cluster.climb(second, "succeeded")
+      const before = await reloaded.evaluate("calls")
+      await reloaded.reload()
+      await expect.poll(() => reloaded.evaluate("calls.length")).toBeGreaterThan(2)
 
-    expect([await old.textContent("h1"), await reloaded.textContent("h1")]).toEqual(["Notes 1", "Notes 2"])
-    const statuses = [before, ...(await Promise.all(tabs.map((tab) => tab.evaluate("calls"))))].flat()
-    expect(new Set(statuses)).toEqual(new Set([200]))
-  })
+      expect([await old.textContent("h1"), await reloaded.textContent("h1")]).toEqual(["Notes 1", "Notes 2"])
+      const statuses = [before, ...(await Promise.all(tabs.map((tab) => tab.evaluate("calls"))))].flat()
+      expect(new Set(statuses)).toEqual(new Set([200]))
+    },
+  )
 })

@@ -17,9 +17,10 @@ type Setting = (policy: Policy, region: RegionPolicy) => unknown
 
 /** The keys that `config/keys.yaml` marks as `rollback: restored`, each with the value that it resolves to. */
 const restoredKeys: Readonly<Record<string, Setting>> = {
-  build: ({ build }) => ({ ...build, static: undefined }),
+  build: ({ build }) => ({ ...build, static: undefined, images: undefined }),
   start: ({ run, build }) => (build.static === undefined ? run.start : undefined),
   static: ({ run, build }) => build.static && [build.static, run.start, build.env],
+  compose: ({ run, build }) => [run.compose, build.images],
   processes: ({ processes, schedules }) => [processes, schedules],
   "services.NAME.variables": ({ run }) => run.services?.map(({ name, variables }) => [name, variables]),
   router: ({ router }) => router,
@@ -31,7 +32,7 @@ const restoredKeys: Readonly<Record<string, Setting>> = {
   "run.env": ({ run }) => run.env,
   "run.config": ({ run }) => run.config,
   "run.pod": ({ run }) => run.pod,
-  "run.data": ({ run }) => [run.data, run.dataFiles],
+  "run.data": ({ run }) => (run.compose ? [] : [run.data, run.dataFiles]),
   "run.writable": ({ run }) => [run.writable, run.privateLayer],
   "regions[].servers": (_, { servers }) => servers,
   "regions[].aws": (_, { platform }) => platform?.aws,

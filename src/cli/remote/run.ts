@@ -13,6 +13,7 @@ import { type Common, client } from "./target.ts"
 
 type Options = Common & {
   readonly region?: string
+  readonly service?: string
   readonly timeout: string
   readonly reason: string
   readonly stdin: boolean
@@ -26,6 +27,7 @@ export function addRun(program: Command): void {
     .description(commands.run.summary)
     .option("--server <url>", "the control plane's URL")
     .option("--region <region>", "by default, the first production region")
+    .option("--service <name>", "the service of the Compose file whose container to use")
     .option("--timeout <duration>", "kill the command after this time, up to 24h", "1h")
     .option("--reason <why>", "saved to the audit log", "requested by an operator")
     .option("-n, --no-stdin", "do not forward input or allocate a terminal")
@@ -35,12 +37,12 @@ export function addRun(program: Command): void {
 }
 
 async function run(app: string, words: readonly string[], options: Options): Promise<void> {
-  const { region, reason } = options
+  const { region, service, reason } = options
   const timeoutSeconds = parseTimeout(options.timeout)
   const runId = randomBytes(8).toString("hex")
   const command = words.length === 1 ? words[0] : words.map(quoted).join(" ")
   const spec = sessionSpec(options)
-  await send(options, "run", { app, runId, command, region, reason, timeoutSeconds, ...spec })
+  await send(options, "run", { app, runId, command, region, service, reason, timeoutSeconds, ...spec })
   await attach(new RunSession(client(options), `/v1/apps/${app}/runs/${runId}/session`), spec)
 }
 

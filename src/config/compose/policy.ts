@@ -240,13 +240,14 @@ export function withCompose(policy: Policy, compose: ComposePolicy | undefined):
     mounts.flatMap((mount) => (mount.kind === "data" ? mount.folder : [])),
   )
   const services = [...(run.services ?? []), ...compose.services]
+  const productionHosts = policy.regions.flatMap(({ production, hosts = [] }) => (production ? hosts : []))
   const processes = [...(policy.processes ?? []), ...compose.workers]
   return {
     ...policy,
     build: { ...build, images: compose.images, ...(config.length > 0 && { config }) },
     run: {
       ...run,
-      compose: compose.run,
+      compose: { ...compose.run, ...(productionHosts.length > 0 && { productionHosts }) },
       ...(folders.length > 0 && { data: [...new Set(folders)].sort() }),
       ...(services.length > 0 && { services }),
     },

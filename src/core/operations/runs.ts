@@ -1,5 +1,5 @@
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
-import { instanceSpec } from "../instances/instance-spec.ts"
+import { instanceSpec, runIn } from "../instances/instance-spec.ts"
 import { isLeft } from "../instances/servers.ts"
 import type { AppName, JobId } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
@@ -22,7 +22,7 @@ export const activeRuns = ({ runs = [] }: Application): readonly Run[] => runs.f
 /** Starts a one-off command. Locks, freezes and maintenance do not apply, because no release changes. */
 export function startRun(
   draft: Draft,
-  { runId, region: name, command, timeout, session, reason }: Extract<Command, { type: "run" }>,
+  { runId, region: name, command, service, timeout, session, reason }: Extract<Command, { type: "run" }>,
 ): Refusal | undefined {
   const { state, limits } = draft
   if (limits.killed) return refuse("wrong-phase", "the kill switch is set; lift it before you run a command")
@@ -45,10 +45,32 @@ export function startRun(
       `${state.app} has no release in ${name ?? "production"} yet; wait for its first rollout to start`,
     )
   const { number: pool, region, release } = rollout
+  const services = rollout.policy.run.compose?.containers.map((container) => container.name) ?? []
+  if (service !== undefined && !services.includes(service))
+    return refuse(
+      "bad-request",
+      services.length > 0
+        ? `service is ${service}; use one of ${services.join(", ")}, or immunity services console for a database`
+        : `service is ${service}, but ${state.app} does not run from a Compose file; leave it out`,
+    )
   const server = regionPolicy(rollout).servers.find((candidate) => !isLeft(state, candidate))
   if (server === undefined)
     return refuse("no-room", `every server of ${region} is unreachable or drained; see immunity servers`)
-  draft.add({ type: "run-started", job, server, region, pool, release, command, timeout, session }, reason)
+  draft.add(
+    {
+      type: "run-started",
+      job,
+      server,
+      region,
+      pool,
+      release,
+      command,
+      ...(service && { service }),
+      timeout,
+      session,
+    },
+    reason,
+  )
   return undefined
 }
 
@@ -69,7 +91,7 @@ export const runEffects = (app: Application): readonly Effect[] =>
       release,
       run.region,
       { id, server },
-      { ...rollout.policy.run, start: run.command },
+      { ...runIn(rollout.policy.run, run.service), start: run.command },
     )
     return [{ kind: "run-job", job: { kind: "task", id, server, timeout, instance: { ...spec, session } } }]
   })

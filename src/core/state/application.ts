@@ -525,6 +525,8 @@ export type RunSpec = {
   readonly pool: RolloutNumber
   readonly release: ReleaseId
   readonly command: string
+  /** The container of a group in which it runs; absent: the release's main one. */
+  readonly service?: string | undefined
   readonly timeout: Duration
   readonly session: SessionSpec
 }

@@ -126,6 +126,7 @@ export type Command =
       readonly runId: string
       readonly region?: RegionName | undefined
       readonly command: string
+      readonly service?: string | undefined
       readonly timeout: Duration
       readonly session: SessionSpec
       readonly reason: string

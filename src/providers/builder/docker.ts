@@ -7,6 +7,7 @@ import type { Artifacts, ArtifactTransfer, Trees } from "../../ports/artifacts.t
 import { type Builder, type BuildSpec, type Built, staticSite } from "../../ports/builder.ts"
 import type { Clock } from "../../ports/clock.ts"
 import type { Image, Images } from "../../ports/containers.ts"
+import type { GroupArtifact } from "../../ports/group-engine.ts"
 import type { Provenance, Provenances } from "../../ports/provenance.ts"
 import type { ImageRegistry } from "../../ports/registry.ts"
 import { type CommandParts, describeTimeout, runCommand } from "./command.ts"
@@ -233,12 +234,9 @@ export function groupArtifacts(
   provenances: Provenances,
   containers: Images,
   folderOf: (tree: Digest) => Promise<string>,
-): (
-  digest: Digest,
-  signal: AbortSignal,
-) => Promise<{ readonly images: Readonly<Record<string, Digest>>; readonly tree: string }> {
+): (digest: Digest, signal: AbortSignal) => Promise<GroupArtifact> {
   return async (digest, signal) => {
-    const { parts: images, tree } = (await provenances.of(digest)) ?? {}
+    const { parts: images, tree, builtFor = [] } = (await provenances.of(digest)) ?? {}
     if (!images || !tree)
       throw new Error(
         `the release ${digest} cannot run because this server has no provenance for it; push a commit to build a new release`,
@@ -248,7 +246,7 @@ export function groupArtifacts(
         throw new Error(
           `the image of ${name} is no longer on this server; push a commit to build a new release`,
         )
-    return { images, tree: await realpath(await folderOf(tree)) }
+    return { images, builtFor, tree: await realpath(await folderOf(tree)) }
   }
 }
 

@@ -72,6 +72,7 @@ export async function buildGroup(
   await provenances.remember({
     ...origin,
     image: digest,
+    builtFor: hostsIn(spec.images, job.values),
     commit: spec.commit,
     job: spec.job,
     network: spec.network,
@@ -95,6 +96,22 @@ export async function buildGroup(
       ),
     },
   }
+}
+
+/** A front end's bundle contains the addresses that its build was given, also in an uncommitted file. */
+function hostsIn(images: readonly ComposeImage[], values: ComposeValues): readonly string[] {
+  const texts = images.flatMap((service) => [
+    ...assigned(service.build?.args ?? [], lookupFor(service, values).lookup).map(([, value]) => value),
+    ...(service.build?.files ?? []).map(({ key }) => values[key] ?? ""),
+  ])
+  return [
+    ...new Set(
+      texts
+        .join(" ")
+        .toLowerCase()
+        .match(/(?<=(?:http|ws)s?:\/\/)[a-z0-9.-]+(?![\w.:-]*@)/g),
+    ),
+  ]
 }
 
 async function imageOf(service: ComposeImage, job: Job): Promise<Digest> {

@@ -20,6 +20,7 @@ const ProvenanceSchema = Type.Object(
         minProperties: 1,
       }),
     ),
+    builtFor: Type.Optional(Type.Array(text)),
     commit: Type.String({ pattern: "^[0-9a-f]{40,64}$" }),
     job: Type.String({ pattern: "^[a-z0-9][a-zA-Z0-9._-]{0,150}$" }),
     tree: digest,

@@ -2,11 +2,11 @@ import { createHash } from "node:crypto"
 import { chmod, copyFile, mkdir } from "node:fs/promises"
 import { extname, join } from "node:path"
 import { Type } from "typebox"
-import type { ComposeRoute } from "../../core/model/compose/model.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { firstVictimScore } from "../../lib/first-victim.ts"
 import {
+  type FrontSettings,
   frontPort,
   type GroupEngine,
   type GroupPlace,
@@ -139,14 +139,14 @@ class DockerGroups extends DockerImages implements GroupEngine {
     }
   }
 
-  async front(routes: readonly ComposeRoute[], folder: string): ReturnType<GroupEngine["front"]> {
+  async front({ routes, headers }: FrontSettings, folder: string): ReturnType<GroupEngine["front"]> {
     const extension = extname(import.meta.filename)
     const [source, target] = [join(folder, "front"), `/.front.m${extension.slice(1)}`]
     await mkdir(folder, { recursive: true })
     await copyFile(join(import.meta.dirname, `group-front${extension}`), source)
     await chmod(source, 0o444)
     const { command, mounts } = withOwnNode(
-      `import("${target}").then(({ runFront }) => runFront(${JSON.stringify(routes)}, ${frontPort}))`,
+      `process.on("SIGTERM", () => process.exit(0)); import("${target}").then(({ runFront }) => runFront(${JSON.stringify(routes)}, ${frontPort}, ${JSON.stringify(headers)}))`,
     )
     return {
       entrypoint: command.slice(0, 1),

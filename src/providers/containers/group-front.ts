@@ -24,16 +24,16 @@ const hopByHop = /^(connection|keep-alive)$/i
 /** `..` in a path, in each spelling that some server resolves. */
 const parentSegment = /^[^?]*?(?:[/\\]|%2f|%5c)(?:\.|%2e){2}(?:[/\\;?#]|%2f|%5c|$)/i
 
-export function runFront(routes: readonly Route[], port: number): http.Server {
+/** `added`: names and values of headers for every response, in turn. */
+export function runFront(routes: readonly Route[], port: number, added: readonly string[] = []): http.Server {
   const server = http.createServer({
     keepAliveTimeout: 0,
     requestTimeout: 0,
     maxHeaderSize: 128 * 1024,
     noDelay: true,
   })
-  server.on("request", (request, response) => forward(routes, request, response))
+  server.on("request", (request, response) => forward(routes, request, response, added))
   server.on("upgrade", (request, socket, head) => tunnel(routes, request, socket, head))
-  process.on("SIGTERM", () => process.exit(0))
   return server.listen(port)
 }
 
@@ -93,14 +93,19 @@ function send(
 const without = (raw: readonly string[], isDropped: (name: string) => boolean): string[] =>
   raw.filter((_, i) => !isDropped(raw[i - (i % 2)] ?? ""))
 
-function forward(routes: readonly Route[], request: IncomingMessage, response: ServerResponse): void {
+function forward(
+  routes: readonly Route[],
+  request: IncomingMessage,
+  response: ServerResponse,
+  added: readonly string[],
+): void {
   const outgoing = send(routes, request, false)
   if (!outgoing) return void response.writeHead(404).end()
   outgoing.on("response", (reply) => {
-    response.writeHead(
-      reply.statusCode ?? 502,
-      without(reply.rawHeaders, (name) => hopByHop.test(name)),
-    )
+    response.writeHead(reply.statusCode ?? 502, [
+      ...without(reply.rawHeaders, (name) => hopByHop.test(name)),
+      ...added,
+    ])
     // A stream of events may have no data for a long time.
     if (reply.headers["content-length"] === undefined) response.flushHeaders()
     pipeline(reply, response, () => undefined)

@@ -17,6 +17,7 @@ export const runCommands = {
         runId: Type.String({ pattern: "^[0-9a-f]{16}$", description: "16 random hexadecimal digits" }),
         command: Type.String({ maxLength: 10_000, description: "a shell command" }),
         region: Type.Optional(Type.String({ maxLength: 100 })),
+        service: Type.Optional(Type.String({ maxLength: 100, description: "a service of the Compose file" })),
         timeoutSeconds: Type.Optional(Type.Integer({ minimum: 1, maximum: maxRunTimeout / 1_000 })),
         stdin: Type.Optional(Type.Boolean()),
         terminal: Type.Optional(Terminal),

@@ -158,6 +158,8 @@ export type ComposeRun = {
   readonly routes: readonly ComposeRoute[]
   /** The container in which `run.start` runs, unless that is empty. */
   readonly main: string
+  /** Production's host names, which the pages of other regions must not call. */
+  readonly productionHosts?: readonly string[] | undefined
   /** Only in the spec of a worker: the group consists of `main` alone, with its own command. */
   readonly isWorker?: true | undefined
 }

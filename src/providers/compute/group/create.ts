@@ -6,7 +6,12 @@ import type { Digest } from "../../../core/model/ids.ts"
 import type { Clock } from "../../../ports/clock.ts"
 import type { ComputeSpec } from "../../../ports/compute.ts"
 import type { Containers } from "../../../ports/containers.ts"
-import { frontPort, type GroupEngine, type MemberSpec } from "../../../ports/group-engine.ts"
+import {
+  frontPort,
+  type GroupArtifact,
+  type GroupEngine,
+  type MemberSpec,
+} from "../../../ports/group-engine.ts"
 import type { Fence } from "../../../ports/router.ts"
 import type { DataFolders } from "../data-folders.ts"
 import type { ImageLayout } from "../docker/image-layout.ts"
@@ -30,11 +35,8 @@ export type GroupParts = Pick<MountParts, "dataRoot" | "issueCertificate"> & {
   readonly clock: Clock
   /** Twelve hex digits, unique to the agent. */
   readonly key: string
-  /** The images of a release and the folder with its commit's files. Throws if the release may not run here. */
-  readonly artifactOf: (
-    digest: Digest,
-    signal: AbortSignal,
-  ) => Promise<{ readonly images: Readonly<Record<string, Digest>>; readonly tree: string }>
+  /** Throws if the release may not run here. */
+  readonly artifactOf: (digest: Digest, signal: AbortSignal) => Promise<GroupArtifact>
   /** Set in a throwaway environment. */
   readonly isolation?: Isolation | undefined
 }
@@ -68,7 +70,7 @@ export async function createGroup(
   const { engine, key, isolation } = context
   const { id, region, release, digest } = spec
   await engine.requireSupport(signal)
-  const { images, tree } = await context.artifactOf(digest, signal)
+  const { images, tree, builtFor } = await context.artifactOf(digest, signal)
   const containers: ImagedContainer[] = []
   for (const container of compose.containers) {
     const image = images[container.name]
@@ -77,7 +79,8 @@ export async function createGroup(
     containers.push(withImageVolumes(container, image, await context.layoutOf(image, signal)))
   }
   const plan = planGroup(spec, compose, containers, isolation)
-  const entry = entryOf(plan)
+  const foreign = isolation ? undefined : foreignHostOf(spec, compose, builtFor)
+  const entry = entryOf(plan, foreign !== undefined)
   const record: GroupRecord = {
     about: { app, region, release, instance: id, epoch },
     // Docker takes a container's gateway from its first network by name, and a change breaks its connections. So a
@@ -107,15 +110,17 @@ export async function createGroup(
     const files = await mounts.of(planned)
     // A task must not take the name of a container in the groups that it visits.
     const aliases = plan.kind === "command" ? [] : [name, ...planned.aliases]
-    const resolved = withTestedAddress(planned.resolved, spec, compose)
-    await create(name, { ...resolved, ...files, image, aliases, options, session: spec.session })
+    await create(name, { ...planned.resolved, ...files, image, aliases, options, session: spec.session })
     members.push(
       memberOf(planned, containerOf(key, id, name), spec.task || spec.run.isDisposable ? undefined : files),
     )
   }
   const image = plan.members[0]?.digest
   if (entry.name === frontName && image) {
-    const settings = await engine.front(plan.routes, folder)
+    const settings = await engine.front(
+      { routes: plan.routes, headers: foreign ? ownOriginOnly : [] },
+      folder,
+    )
     await create(frontName, {
       ...settings,
       image,
@@ -136,7 +141,11 @@ export async function createGroup(
     ...record,
     members,
     createdAt: context.clock.now(),
-    warnings: [...mounts.warnings, ...unsetWarnings(plan, app)],
+    warnings: [
+      ...mounts.warnings,
+      ...unsetWarnings(plan, app),
+      ...(foreign && plan.kind === "web" ? [foreignWarning(foreign, region)] : []),
+    ],
   }
   await isolation?.connect(created)
   return created
@@ -150,24 +159,26 @@ export const hostOf = ({ name }: GroupRecord["entry"]): string => (name === fron
 /** No instance or service has an underscore in its name. */
 const containerOf = (key: string, id: string, name: string): string => `immunity-${key}_${id}_${name}`
 
-function entryOf({
-  routes,
-  members,
-}: Pick<GroupPlan, "routes"> & { readonly members: readonly { name: string }[] }): GroupRecord["entry"] {
-  if (needsFront(routes)) return { name: frontName, port: frontPort }
+function entryOf({ routes, members }: GroupPlan, addsHeaders: boolean): GroupRecord["entry"] {
+  if (needsFront(routes) || (addsHeaders && routes.length > 0)) return { name: frontName, port: frontPort }
   return { name: routes[0]?.service ?? members.at(-1)?.name ?? "", port: routes[0]?.port ?? discardPort }
 }
 
-/** A test gets the published address of an instance, which a container cannot reach. It visits that instance's network. */
-function withTestedAddress(
-  resolved: PlannedMember["resolved"],
-  { task }: ComputeSpec,
-  { routes }: ComposeRun,
-): PlannedMember["resolved"] {
-  if (!task || resolved.env.IMMUNITY_URL === undefined) return resolved
-  const entry = entryOf({ routes, members: [] })
-  return { ...resolved, env: { ...resolved.env, IMMUNITY_URL: `http://${hostOf(entry)}:${entry.port}` } }
+/** A host of production that an image was built with, if the instance belongs to another region. */
+function foreignHostOf(
+  { run }: ComputeSpec,
+  { productionHosts = [] }: ComposeRun,
+  builtFor: readonly string[],
+): string | undefined {
+  return productionHosts.includes(run.env.IMMUNITY_HOST ?? "")
+    ? undefined
+    : builtFor.find((host) => productionHosts.includes(host))
 }
+
+const ownOriginOnly = ["Content-Security-Policy", "connect-src 'self'; form-action 'self'"]
+
+const foreignWarning = (host: string, region: string): string =>
+  `An image was built with production's address ${host}, so the pages of ${region} may call only their own host. To make them work here, give the build a relative address such as /api.`
 
 function memberOf(planned: PlannedMember, container: string, files: MemberFiles | undefined): Member {
   const { name, dependsOn, restarts, runsOnce, digest: image, check, listens, options, mounts } = planned

@@ -20,7 +20,7 @@ import { DataFolders } from "../data-folders.ts"
 import { ContainerListCache } from "../docker/container-list-cache.ts"
 import { HealthCommands } from "../docker/health-commands.ts"
 import { type ImageLayout, imageLayouts } from "../docker/image-layout.ts"
-import { createGroup, folderOf, type GroupParts } from "./create.ts"
+import { createGroup, folderOf, type GroupParts, hostOf } from "./create.ts"
 import { Group, type GroupContext, type Seen } from "./group.ts"
 import { GroupLayers } from "./layers.ts"
 import { GroupMeter } from "./meter.ts"
@@ -101,7 +101,13 @@ export class Groups implements Compute {
     try {
       const payload = payloadFor(by.app, spec)
       if (payload) await this.#configurations.put(id, payload)
-      const record = await createGroup(spec, run.compose, by, context, signal)
+      const record = await createGroup(
+        await this.#withInnerUrl(spec, signal),
+        run.compose,
+        by,
+        context,
+        signal,
+      )
       const container = record.members[0]?.container ?? ""
       if (session) this.#streams.set(id, await this.#parts.containers.attach(container, session, signal))
       const group = new Group(record, this.#context)
@@ -113,6 +119,23 @@ export class Groups implements Compute {
       await this.#remove(id).catch(() => undefined)
       throw error
     }
+  }
+
+  /** A test gets an instance's published address, which a container cannot reach. It visits that instance's network. */
+  async #withInnerUrl(spec: ComputeSpec, signal: AbortSignal): Promise<ComputeSpec> {
+    const { env } = spec.run
+    if (!spec.task || env.IMMUNITY_URL === undefined) return spec
+    const containers = await this.#containers(signal)
+    const { entry } =
+      this.#all().find(
+        (one) => `http://${seenIn(containers, one).get(one.entry.name)?.address}` === env.IMMUNITY_URL,
+      ) ?? {}
+    return entry
+      ? {
+          ...spec,
+          run: { ...spec.run, env: { ...env, IMMUNITY_URL: `http://${hostOf(entry)}:${entry.port}` } },
+        }
+      : spec
   }
 
   /** Only a running container can be resized, and a short command may have exited already. */

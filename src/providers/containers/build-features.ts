@@ -7,8 +7,10 @@ export type BuildFeatures = {
   readonly hasBuildKit: boolean
   /** Podman takes secrets as files beside the context. */
   readonly hasSecretFiles: boolean
-  /** Such as `--chmod=+x`, in the parser of Docker itself. */
+  /** Such as `--chmod=+x`. */
   readonly hasSymbolicModes: boolean
+  /** What `COPY --exclude` and `--parents` need of Docker itself. */
+  readonly hasCopyPatterns: boolean
   readonly hasHeredocs: boolean
   /** The parameters that take the network from `RUN`. */
   readonly withoutNetwork: Readonly<Record<string, string>>
@@ -33,6 +35,7 @@ export async function buildFeatures(api: EngineApi, signal: AbortSignal): Promis
     hasBuildKit: isFrom("20.10", docker),
     hasSecretFiles: isFrom("4.3", podman),
     hasSymbolicModes: isFrom("28", docker),
+    hasCopyPatterns: isFrom("23", docker),
     hasHeredocs: isFrom("4.8", podman) || isFrom("23", docker),
     // Podman takes Docker's "none" for its default network; 1 is its own value for a disabled one.
     withoutNetwork:

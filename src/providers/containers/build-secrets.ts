@@ -5,13 +5,15 @@ import { type Instruction, variablesOf } from "../../lib/dockerfile.ts"
 import type { BuildVariables } from "../../ports/builder.ts"
 import type { ImageSpec } from "../../ports/containers.ts"
 import type { BuildFeatures } from "./build-features.ts"
-import { withSession } from "./build-session.ts"
+import { type Offer, withSession } from "./build-session.ts"
 
 type Builder = {
   readonly socket: string
   readonly features: BuildFeatures
   /** Only its interpreter knows which arguments and secrets such a file uses. */
   readonly hasOwnSyntax: boolean
+  /** The context, if it goes through a session instead of the request. */
+  readonly upload: Offer["context"]
   readonly signal: AbortSignal
 }
 
@@ -25,7 +27,7 @@ const proxyArgument = /^((https?|ftp|no|all)_proxy|(HTTPS?|FTP|NO|ALL)_PROXY)$/
 export async function withBuildVariables<T>(
   { context, variables = {}, secrets = {} }: BuildVariables & ImageSpec,
   instructions: readonly Instruction[],
-  { socket, features, hasOwnSyntax, signal }: Builder,
+  { socket, features, hasOwnSyntax, upload, signal }: Builder,
   build: (query: Readonly<Record<string, string>>, secretFiles: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const all = Object.entries({ ...variables, ...secrets })
@@ -53,9 +55,11 @@ export async function withBuildVariables<T>(
   const mountsSecret =
     hasOwnSyntax ||
     instructions.some(({ flags }) => flags.some((flag) => /^--mount=.*type=secret/.test(flag)))
+  if (features.hasBuildKit && (mountsSecret || upload)) {
+    const offer = { secrets: new Map(mountsSecret ? all : []), context: upload }
+    return withSession(socket, offer, signal, (session) => build({ buildargs, ...session }, []))
+  }
   if (!mountsSecret || (all.length === 0 && features.hasSecretFiles)) return build({ buildargs }, [])
-  if (features.hasBuildKit)
-    return withSession(socket, new Map(all), signal, (session) => build({ buildargs, session }, []))
 
   // Podman moves secret files out of the context before it builds. Any other engine would let `COPY .` take them.
   if (!features.hasSecretFiles)

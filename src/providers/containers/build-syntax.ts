@@ -1,7 +1,5 @@
 // Decides what interprets a Dockerfile: the engine's own parser, or the image that `# syntax=` names.
-import type { Instruction } from "../../lib/dockerfile.ts"
 import type { ImageSpec } from "../../ports/containers.ts"
-import type { BuildFeatures } from "./build-features.ts"
 import { withBuiltInSyntax } from "./buildkit.ts"
 
 /** Docker's own images read a file as `checkIsolation` does. Any other may download, whatever the file says. */
@@ -42,16 +40,3 @@ export function withSyntax(dockerfile: string, image: string | undefined): strin
   const directive = `# syntax=${image}\n`
   return text === dockerfile ? directive + text : text.replace(/^#\n/m, () => directive)
 }
-
-/** What the engine's own parser would leave out without an error. */
-export const ignoredByEngine = (
-  file: string,
-  instructions: readonly Instruction[],
-  features: BuildFeatures,
-): readonly string[] =>
-  instructions.flatMap(({ line, flags }) => {
-    const flag = flags.find((one) => /^--chmod=["']?[ugoa]*[-+=]/.test(one))
-    return flag === undefined || features.isPodman || features.hasSymbolicModes
-      ? []
-      : `${file}, line ${line}: Docker before 28 ignores ${flag} unless "# syntax=docker/dockerfile:1" is in use; add that as the first line, or write a number such as --chmod=755`
-  })

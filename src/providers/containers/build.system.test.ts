@@ -198,7 +198,7 @@ FROM unused`
       const result = await build("", { tool: "", Dockerfile }, {}, (chunk) => {
         output += Buffer.from(chunk)
       }).then((image) => list(image, "%m"), String)
-      expect(`${result} ${output}`).toMatch(/^755|ignores --chmod=\+x|Error.*chmod/is)
+      expect(`${result} ${output}`).toMatch(kind === "docker" ? /^755/ : /^755|Error.*chmod/is)
     })
 
     it.skipIf(!registry).each(["COPY page /app/", "COPY --chmod=640 page /app/"])(

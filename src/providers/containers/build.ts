@@ -13,10 +13,11 @@ import { BuildLine, digestOf, InspectedImage, isImageReference, read } from "./a
 import { explainFailure, pullBaseImages, refreshBaseImages } from "./base-images.ts"
 import { contextPaths, packContext } from "./build-context.ts"
 import { buildFeatures } from "./build-features.ts"
+import { withSupportedFlags } from "./build-flags.ts"
 import { checkIsolation, imageProblem, type LocalImage } from "./build-isolation.ts"
 import { withBuildVariables } from "./build-secrets.ts"
 import { portableDockerfile, stepsIn, withCacheKey } from "./build-stages.ts"
-import { ignoredByEngine, type Syntax, syntaxOf, withSyntax } from "./build-syntax.ts"
+import { type Syntax, syntaxOf, withSyntax } from "./build-syntax.ts"
 import { needsBuildKit, traceReader } from "./buildkit.ts"
 import { EngineApi } from "./engine-api.ts"
 import { EngineRefused, open } from "./wire.ts"
@@ -45,9 +46,11 @@ export async function buildImage(
   })
   const hasOwnSyntax = features.hasBuildKit && asked?.isOfficial === false
   const secretIds = Object.keys({ ...variables, ...spec.secrets })
-  const { text, target } = hasOwnSyntax
+  const { text: portable, target } = hasOwnSyntax
     ? { text: written, target: spec.target }
     : portableDockerfile(written, { file: dockerfile, target: spec.target, args, secretIds })
+  const { text, warnings } = withSupportedFlags(portable, dockerfile, features)
+  for (const warning of warnings) note(`warning: ${warning}`)
   const instructions = parseDockerfile(text)
   // BuildKit ignores the limits on memory and CPU, so it builds only what the classic builder cannot.
   const isBuildKit = hasOwnSyntax || (features.hasBuildKit && instructions.some(needsBuildKit))
@@ -62,8 +65,6 @@ export async function buildImage(
     throw new Error(
       `${dockerfile}, line ${heredoc.line}: this engine's builder cannot run a here-document; ${features.hasBuildKit ? 'add "# syntax=docker/dockerfile:1" as the first line, ' : ""}move its text to a file, use Docker 23 or Podman 4.8 or later, or build the image in CI (build.by: ci)`,
     )
-  if (!interpreter)
-    for (const warning of ignoredByEngine(dockerfile, instructions, features)) note(`warning: ${warning}`)
   // Of several cached layers, Docker takes the newest, and Podman any.
   const cacheKey = features.isPodman ? spec.cacheSince : undefined
   const sent = isBuildKit
@@ -92,12 +93,14 @@ export async function buildImage(
   if (missing.size > 0 || spec.fresh) await check()
   const paths = await contextPaths(context, dockerfile, features.isPodman)
   const epoch = fixedEpochOf(spec)
+  const date = epoch ?? Math.floor(Date.now() / 1_000)
+  const upload = interpreter === undefined ? undefined : () => packContext(context, paths, date)
   const image = await withBuildVariables(
     spec,
     instructions,
-    { socket, features, hasOwnSyntax, signal },
+    { socket, features, hasOwnSyntax, upload, signal },
     (parameters, secretFiles) => {
-      const tar = packContext(context, [...paths, ...secretFiles], epoch ?? Math.floor(Date.now() / 1_000))
+      const tar = upload ? undefined : packContext(context, [...paths, ...secretFiles], date)
       return build(
         socket,
         tar,
@@ -173,7 +176,7 @@ async function labelled(
 
 async function build(
   socket: string,
-  tar: Readable,
+  tar: Readable | undefined,
   parameters: Readonly<Record<string, string>>,
   log: (chunk: Uint8Array) => void,
   signal: AbortSignal,
@@ -183,7 +186,7 @@ async function build(
       method: "POST",
       path: "/build",
       query: parameters,
-      tar,
+      ...(tar && { tar }),
       signal,
     })
     let id: string | undefined
@@ -200,7 +203,7 @@ async function build(
       throw new Error("the container engine finished the build without reporting an image ID")
     return digestOf(id)
   } finally {
-    tar.destroy()
+    tar?.destroy()
   }
 }
 

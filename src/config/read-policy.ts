@@ -10,8 +10,8 @@ import { checkDecisions } from "./check-decisions.ts"
 import { checkImage } from "./check-image.ts"
 import { checkIngress } from "./check-ingress.ts"
 import { checkBuildRoot, checkRecreate, checkReleaseTimes, checkRuntime } from "./check-runtime.ts"
-import { checkCompose } from "./compose/check.ts"
-import { readCompose, withCompose, withOneReleasePerVisitor, withoutHttp } from "./compose/policy.ts"
+import { completeFile } from "./compose/complete-file.ts"
+import { withCompose } from "./compose/policy.ts"
 import { Yaml } from "./document.ts"
 import { endpointMetricProblem, uncountedVisitors } from "./endpoint-metrics.ts"
 import { checkExplore } from "./explore.ts"
@@ -77,30 +77,10 @@ export function readPolicy(
   applyAliases(pins)
   pins.checkWith(PinsSchema)
   if (yaml.hasErrors || pins.hasErrors) return { problems: [...yaml.problems, ...pins.problems] }
-  const written = yaml.value as File
   const pinned = (pins.value ?? {}) as Pins
-  checkCompose(yaml, applyPins(written, pinned))
-  if (written.compose && yaml.hasErrors) return { problems: yaml.problems }
-  const { files } = options
-  if (written.compose && !files) {
-    yaml.problem(
-      "C211",
-      ["compose"],
-      "the Compose files cannot be read here; run immunity validate in the repository",
-    )
-    return { problems: yaml.problems, needsFiles: true }
-  }
-  const compose =
-    written.compose && typeof files === "function" ? readCompose(yaml, written, files(), pinned) : undefined
-  if (written.compose && yaml.hasErrors) return { problems: yaml.problems }
-  const hasNoHttp = compose
-    ? compose.run.routes.length === 0
-    : written.compose && !written.regions.some(({ listen, host }) => listen ?? host)
-  const file = hasNoHttp
-    ? withoutHttp(written)
-    : compose
-      ? withOneReleasePerVisitor(written, compose)
-      : written
+  const completed = completeFile(yaml, pinned, options.files)
+  if ("problems" in completed) return completed
+  const { file, compose } = completed
   const effective = applyPins(file, pinned)
   references(yaml, file)
   metricReferences(yaml, effective)

@@ -1,7 +1,7 @@
 import { posix } from "node:path"
 import type { CommitFiles } from "../../ports/source.ts"
 import type { Sources } from "./env-files.ts"
-import { foldersAbove, leavesProject } from "./paths.ts"
+import { foldersAbove, leavesProject, maxPathLength } from "./paths.ts"
 
 /** `path` has no symbolic link in it. The content of a `submodule` is not known before the build. */
 export type Found = {
@@ -34,7 +34,8 @@ export function commitBelow(root: string, { entries: all, read }: CommitFiles): 
 
   function find(written: string, links = 0): Found {
     const path = posix.normalize(written).replace(/(?<=.)\/$/, "")
-    if (leavesProject(path) || links > maxLinks) return { kind: "outside", path }
+    if (leavesProject(path) || links > maxLinks || path.length > maxPathLength)
+      return { kind: "outside", path }
     const first = [...foldersAbove(path), path].find((one) => entries.has(one))
     if (first === undefined) return { kind: folders.has(path) ? "folder" : "absent", path }
     const kind = entries.get(first)

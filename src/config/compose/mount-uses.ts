@@ -5,7 +5,7 @@ import { type ComposeMount, containerFolder } from "../../core/model/compose/mod
 import { isReplacedByCertificate } from "./certificates.ts"
 import type { Found } from "./commit.ts"
 import { bytesIn, defined, fixedAt, fixedIn, optional, pathVariables } from "./fields.ts"
-import { leavesProject, resolvePath } from "./paths.ts"
+import { leavesProject, maxPathLength, resolvePath } from "./paths.ts"
 import { definitionOf, type Member, type Product } from "./product.ts"
 import { mountParts } from "./short-forms.ts"
 import { at, itemsOf, type Tree, wrong } from "./yaml-tree.ts"
@@ -89,12 +89,14 @@ function useOf(product: Product, member: Member, tree: Tree): Use | undefined {
     fixedIn(part, pathVariables)
   const [type, source, path, isReadOnly] = mountParts(tree)
   if (type === "tmpfs") return undefined
+  const subpath = posix.normalize(fixedAt(long, "volume", "subpath") ?? ".")
+  if (`${source}${subpath}`.length > maxPathLength)
+    wrong(tree, `use a path of at most ${maxPathLength} characters`)
   if (type !== "volume" && type !== "bind") wrong(tree, "use the type volume, bind or tmpfs")
   const use = { member, tree, target: targetIn(tree, path), isReadOnly }
   if (source === undefined) return { ...use, place: containerFolder(member.name, use.target) }
   if (type === "volume" && !/^[.~$]|[/\\]/.test(source)) {
     definitionOf(product, "volumes", source, tree)
-    const subpath = posix.normalize(fixedAt(long, "volume", "subpath") ?? ".")
     if (leavesProject(subpath)) wrong(tree, "use a subpath inside the volume")
     return { ...use, place: posix.join("volumes", source, subpath).replace(/\/$/, "") }
   }
@@ -115,7 +117,7 @@ function useOf(product: Product, member: Member, tree: Tree): Use | undefined {
 
 function targetIn(tree: Tree, path = ""): string {
   const target = posix.resolve("/", path)
-  return path.startsWith("/") && target !== "/" && !target.includes(":") && target.length <= 1_000
+  return path.startsWith("/") && target !== "/" && !target.includes(":") && target.length <= maxPathLength
     ? target
     : wrong(tree, "mount it at an absolute path in the container, other than /")
 }

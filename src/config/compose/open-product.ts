@@ -108,12 +108,13 @@ function membersOf(
   })
 }
 
-const likelyRole = (tree: Tree): string =>
-  /postg|mysql|mariadb|mongo(?!-express)|redis|valkey|rabbitmq|minio|search|memcached/.test(
-    textAt(tree, "image") ?? "",
-  )
+function likelyRole(tree: Tree): string {
+  const image = textAt(tree, "image") ?? ""
+  if (/traefik|nginx-proxy|certbot|watchtower/.test(image)) return "none"
+  return /postg|mysql|mariadb|mongo(?!-express)|redis|valkey|rabbitmq|minio|search|memcached/.test(image)
     ? "service"
     : "instance"
+}
 
 function checkKeys({ members, sections, report }: Product): void {
   for (const { tree } of members) {

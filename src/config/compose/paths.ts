@@ -1,6 +1,8 @@
 import { posix } from "node:path"
 import { type Tree, textIn } from "./yaml-tree.ts"
 
+export const maxPathLength = 1_000
+
 export const isRemote = (path: string): boolean => /^([\w+.-]+:\/\/|git@|github\.com\/)/.test(path)
 
 export const leavesProject = (path: string): boolean => /^(\.\.(\/|$)|[/~]|[A-Za-z]:)/.test(path)

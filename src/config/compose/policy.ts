@@ -208,25 +208,6 @@ function workerOf({ report }: Product, { name, role, tree, declared }: Member): 
   return undefined
 }
 
-/** The file of an application whose containers receive no requests. */
-export const withoutHttp = (file: File): File => ({ ...file, run: { ...file.run, health: "none" } })
-
-/**
- * A group may hold a front end and the API that it was written for, so a browser must stay on one release. A call to
- * a second host often carries no cookie, and only the visitor's address then leads it to the release of its page.
- */
-export function withOneReleasePerVisitor(file: File, { run: { containers, routes } }: ComposePolicy): File {
-  if (containers.filter(({ role, runsOnce }) => role === "instance" && !runsOnce).length < 2) return file
-  const hasSecondHost = routes.some(({ hosts }) => hosts)
-  return {
-    skewCookie: "always",
-    ...file,
-    regions: file.regions.map((region) =>
-      hasSecondHost && [region.host].flat().length > 1 ? { sticky: "address", ...region } : region,
-    ),
-  }
-}
-
 export function withCompose(policy: Policy, compose: ComposePolicy | undefined): Policy {
   if (!compose) return policy
   const { build, run } = policy

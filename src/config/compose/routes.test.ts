@@ -120,6 +120,7 @@ it.each([
   "Path(`/`)",
   "(Host(`a`)",
   "(".repeat(1_999),
+  `Host(${"`a` ".repeat(100)}`,
 ])("stops at a rule that it cannot represent (%#)", (rule) => {
   expect(errorsIn(read({ web: labels(`routers.a.rule=${rule}`) }))).toEqual([
     expect.stringContaining("understands only Host and PathPrefix"),

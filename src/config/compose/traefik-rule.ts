@@ -6,14 +6,14 @@ export type Match = {
   readonly prefix?: Template | undefined
 }
 
-const token = /\s*(?:(\|\||&&|[()])|(\w+)\(((?:\s*(?:`[^`]*`|"[^"]*")\s*,?)*)\))/gy
+const token = /\s*(?:(\|\||&&|[()])|(\w+)\(((?:`[^`]*`|"[^"]*"|[ ,])*)\))/gy
 const anyHost = /^\^?(\{\w+:)?\.[*+]\}?\$*$/
 const maxLength = 2_000
 const maxMatches = 50
 
 /** The alternatives of a router's rule. Undefined if it needs more than hosts and beginnings of paths. */
 export function matchesOf(written: Template): readonly Match[] | undefined {
-  const rule = written.trim().replaceAll(/\s+/g, " ").replaceAll(/ ?, ?/g, ",")
+  const rule = written.trim().replaceAll(/\s+/g, " ")
   const tokens = rule.length > maxLength ? [] : [...rule.matchAll(token)]
   if (tokens.map(([whole]) => whole).join("") !== rule) return undefined
   let at = 0

@@ -85,15 +85,15 @@ if [ ! -d /var/lib/mysql/mysql ]; then
   [ -n "$MARIADB_ROOT_PASSWORD" ] || { echo '[ERROR] Database is uninitialized and password option is not specified' >&2; exit 1; }
   mariadb-install-db --datadir=/var/lib/mysql --force --skip-test-db --skip-name-resolve --auth-root-authentication-method=normal
   "$@" --skip-networking & server=$!
-  until mariadb -u root -e 'SELECT 1' >/dev/null 2>&1; do kill -0 $server; sleep 0.2; done
-  mariadb -u root <<SQL
+  until mariadb -h localhost -u root -e 'SELECT 1' >/dev/null 2>&1; do kill -0 $server; sleep 0.2; done
+  mariadb -h localhost -u root <<SQL
 DROP USER IF EXISTS root@'127.0.0.1', root@'::1';
 CREATE USER root@'%' IDENTIFIED BY '$MARIADB_ROOT_PASSWORD'; GRANT ALL ON *.* TO root@'%' WITH GRANT OPTION;
 ALTER USER root@localhost IDENTIFIED BY '$MARIADB_ROOT_PASSWORD';
 \${MARIADB_DATABASE:+CREATE DATABASE $MARIADB_DATABASE;}
 \${MARIADB_USER:+CREATE USER $MARIADB_USER IDENTIFIED BY '$MARIADB_PASSWORD'; GRANT ALL ON $MARIADB_DATABASE.* TO $MARIADB_USER;}
 SQL
-  ${initScripts("sql", 'MYSQL_PWD=$MARIADB_ROOT_PASSWORD mariadb -u root $MARIADB_DATABASE <"$script"')}
+  ${initScripts("sql", 'MYSQL_PWD=$MARIADB_ROOT_PASSWORD mariadb -h localhost -u root $MARIADB_DATABASE <"$script"')}
   kill $server; wait $server
 fi
 exec "$@"`

@@ -1,5 +1,6 @@
 import { Value } from "typebox/value"
 import { describe, expect, it } from "vitest"
+import { composeService } from "../../config/compose/services.ts"
 import { servicesPolicy } from "../../config/services.ts"
 import { ServiceSpecFields } from "../../ports/service-schemas.ts"
 import {
@@ -12,9 +13,11 @@ import {
   unlockAll,
 } from "../../testing/core-scenarios.ts"
 import { CoreWorld } from "../../testing/core-world.ts"
+import type { ComposeContainer } from "../model/compose/model.ts"
 import type { Policy, RegionPolicy } from "../model/policy.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import { statusOf } from "../status/status.ts"
+import { serviceEffects } from "./services.ts"
 
 type Declared = Parameters<typeof servicesPolicy>[0]
 
@@ -262,4 +265,68 @@ it("a spec has only the fields that an agent accepts", () => {
   expect(specs(served(declaring(postgres)))?.map((spec) => Value.Check(ServiceSpecFields, spec))).toEqual([
     true,
   ])
+})
+
+describe("a service of a Compose file", () => {
+  function composing(more: Partial<ComposeContainer> = {}): Policy {
+    const lists = {
+      defaults: [],
+      envFiles: [{ path: ".env" }],
+      environment: [],
+      mounts: [],
+      aliases: [],
+      dependsOn: [],
+    }
+    const service = composeService(
+      { name: "db", role: "service", image: "postgres:17", options: {}, ...lists, ...more },
+      { ports: [], baseImage: undefined, files: [], read: () => undefined },
+    )
+    if ("problem" in service) throw new Error(service.problem)
+    const policy = oneRegion()
+    return { ...policy, run: { ...policy.run, services: [service] } }
+  }
+
+  it("is not restarted by other settings or values, which reach its agent from the release", () => {
+    const world = served(composing())
+    release(
+      world,
+      "b2",
+      composing({ mounts: [{ kind: "commit", path: "init", target: "/docker-entrypoint-initdb.d" }] }),
+    )
+    setKey(world, "API_KEY", "other")
+    world.allTheWay()
+    expect(world.stableRelease("prod")).toMatch(/^b2.*\.c1$/)
+    expect(status(world).name).toBe("Healthy")
+    expect(serviceEffects(world.state)).toMatchObject([
+      { service: { appliedAt: 0, inputs: { configuration: { values: { API_KEY: { plain: "other" } } } } } },
+    ])
+    expect(JSON.stringify(world.state.services)).not.toContain("other")
+  })
+
+  it("holds a change of the configuration with which the application could not sign in, until it is applied", () => {
+    const world = served(composing())
+    if (world.services) world.services.conflict = { because: "it has another password", advice: "Apply it." }
+    setKey(world, "POSTGRES_PASSWORD", "rotated")
+    world.allTheWay()
+    expect(status(world)).toMatchObject({
+      name: "Held",
+      sentence: expect.stringContaining("another password"),
+    })
+    if (world.services) world.services.conflict = undefined
+    expect(apply(world)).toBeUndefined()
+    expect(world.stableRelease("prod")).toMatch(/\.c1$/)
+  })
+
+  it.for<[string, Policy, string]>([
+    ["a declared database", declaring(postgres), "from immunity.yaml to the Compose file"],
+    ["no database", oneRegion(), "the host name db would lead to the service db"],
+  ])("waits for the data of a release with %s", ([, before, because]) => {
+    const world = served(before)
+    release(world, "b2", composing())
+    expect(status(world)).toMatchObject({
+      name: "Held",
+      sentence: expect.stringContaining(because),
+      action: expect.stringContaining("immunity services import"),
+    })
+  })
 })

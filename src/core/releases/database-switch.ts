@@ -19,13 +19,18 @@ export const usesOtherDatabase = (
   region: RegionName,
 ): boolean => switchesDatabase(a, b, region) || switchesDatabase(b, a, region)
 
-/** The variable with which a service takes the place of another store of `previous`. */
+/** The variable, or the host name of a Compose service, with which a service takes the place of another store of `previous`. */
 export function switchedVariable(
   previous: Release,
   service: ServicePolicy,
   region: RegionName,
 ): string | undefined {
   const { run } = previous.policy
+  // The first database of a Compose file may replace an external one, or files.
+  if (service.container)
+    return isDatabase(service) && !servicesOf(previous, region).some(isDatabase)
+      ? `the host name ${service.container.name}`
+      : undefined
   const own = declarationIn(previous, { region, name: service.name })?.variables ?? {}
   const added = addressVariables(service).filter((name) => !Object.hasOwn(own, name))
   const given = [

@@ -57,9 +57,14 @@ export async function runningService(
         { input, encoding: "utf8", timeout: 120_000 },
       ),
     async load(dump?: Uint8Array) {
-      const before = (await stored())?.storage.id
+      const origin = (await stored())?.storage
+      const before = origin?.id
       const cause = { operation: "import", source: "shop.dump" } as const
-      const proof = await importDump(await local(), { dump: dump && Readable.from([dump]), cause }, signal)
+      const proof = await importDump(
+        await local(),
+        { dump: dump && Readable.from([dump]), origin, cause },
+        signal,
+      )
       await expect
         .poll(async () => (await stored())?.storage.id ?? before, { timeout: 120_000 })
         .not.toBe(before)

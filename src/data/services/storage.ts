@@ -84,8 +84,10 @@ export async function createStorage(
   const file = join(folder, "data", importFile)
   try {
     await mkdir(join(folder, "data"), { mode: 0o700 })
+    // An import is the way to a built image with another major version.
+    const refreshes = definition.compose === "built" && cause?.operation === "import"
     const served = definition.compose
-      ? await prepareContainer(service, folder, { origin, savedFiles }, signal)
+      ? await prepareContainer(service, folder, { origin, savedFiles, refreshes }, signal)
       : { software: await declaredSoftware(service, origin, signal), container: undefined }
     const storage = { id: randomUUID(), definition, appliedAt, ...served, hasData: dump !== undefined }
     const runtime = runtimeOf({ ...service, folder, storage })

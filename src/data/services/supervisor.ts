@@ -70,6 +70,8 @@ export class ServiceSupervisor {
   readonly #relay = new SerialQueue()
   readonly #forwarder = new LoopbackForwarder()
   readonly #closing = new AbortController()
+  /** Ends the creation of storage whose settings a later release corrects, such as an init script that hangs. */
+  #correction = new AbortController()
   /** Resolves when the supervisor is closed, or the service has been deleted. */
   readonly ended: Promise<void>
 
@@ -112,6 +114,7 @@ export class ServiceSupervisor {
     const before = this.#service.record.spec
     this.#service = { ...this.#service, record }
     const isCorrected = !spec.hasData && before.source?.release !== spec.source?.release
+    if (isCorrected) this.#correction.abort()
     if (
       isCorrected ||
       before.appliedAt !== spec.appliedAt ||
@@ -193,6 +196,7 @@ export class ServiceSupervisor {
 
   async #prepareStorage(signal: AbortSignal): Promise<StoredService> {
     const service = this.#service
+    this.#correction = new AbortController()
     const {
       home,
       record: { app, spec },
@@ -208,7 +212,13 @@ export class ServiceSupervisor {
       !existsSync(storageIn(home)) && (!spec.hasData || spec.isPreview || existsSync(deletionMarkIn(home)))
     if ((isNew || isOutdated) && !existsSync(incomingIn(home))) {
       this.#health ??= { state: "starting" }
-      await createStorage(service, {}, signal)
+      const correction = this.#correction.signal
+      try {
+        await createStorage(service, {}, AbortSignal.any([signal, correction]))
+      } catch (error) {
+        if (!correction.aborted || signal.aborted) throw error
+        return this.#prepareStorage(signal)
+      }
     }
     if (existsSync(incomingIn(home))) {
       await this.#stopForChange()

@@ -7,11 +7,12 @@ const address = `--host ${realServerHost} --port "$PORT"`
 const variable = (name: string): string =>
   `(typeof process === "object" ? process.env.${name} : _getEnv("${name}"))`
 /** mongosh throws where the older shell returns 0. */
-const signIn = `function signsIn(password) { try { return db.getSiblingDB("admin").auth(${variable("LOGIN")}, password) } catch (error) { return false } }
-if (${variable("LOGIN")} && !signsIn(${variable("PASSWORD")}) && !signsIn(${variable("FORMER_PASSWORD")})) { print("error: its login was refused"); quit(1) }
+const signIn = `if (${variable("LOGIN")} && !db.getSiblingDB("admin").auth(${variable("LOGIN")}, ${variable("PASSWORD")})) quit(1)
 db.getMongo().setReadPref("primaryPreferred");`
 const run = (code: string, options = ""): string =>
   `HOME=$PWD ${mongoShell} ${address} ${options} --eval ${shellQuoted(`${signIn}\n${code}; undefined`)}`
+/** mongosh cannot try a second password after a refused one. */
+const choosePassword = `[ "$FORMER_PASSWORD" = "$PASSWORD" ] || ${run("")} >/dev/null 2>&1 || PASSWORD=$FORMER_PASSWORD`
 
 /** Sets the arguments of mongodump and mongorestore. They read the password from a file that has no name. */
 const toolArguments = `set -- ${address}
@@ -28,6 +29,9 @@ const initiate = `if (db.isMaster().isreplicaset) {
 }`
 const awaitPrimary = "for (let waited = 0; waited < 600 && !db.isMaster().ismaster; waited++) sleep(100)"
 
+const changePassword = `${awaitPrimary}
+if (${variable("LOGIN")}) db.getSiblingDB("admin").changeUserPassword(${variable("LOGIN")}, ${variable("STATEMENTS")})`
+
 export const officialImage: OfficialImage = {
   variables: /^MONGO(DB)?_INITDB_/,
   dataFolder: () => "/data/db",
@@ -39,9 +43,7 @@ export const officialImage: OfficialImage = {
   }),
   passwordChange: {
     statements: ({ password }) => password,
-    code: run(
-      `${awaitPrimary}\nif (${variable("LOGIN")}) db.getSiblingDB("admin").changeUserPassword(${variable("LOGIN")}, ${variable("STATEMENTS")})`,
-    ),
+    code: `${choosePassword}\n${run(changePassword)}`,
   },
   scripts: {
     locate: run(`print((db.adminCommand({ getCmdLineOpts: 1 }).parsed.storage || {}).dbPath || "/data/db")`),
@@ -49,7 +51,7 @@ export const officialImage: OfficialImage = {
 ${toolArguments}
 [ ! -e ${importFile}.oplog ] || set -- "$@" --oplogReplay
 mongorestore "$@" --archive=${importFile} --stopOnError; rm -f ${importFile}.oplog`,
-    examine: `${run(`if (db.isMaster().setName) ${awaitPrimary}\n${countCollections}`)} >>${reportFile}`,
+    examine: `${choosePassword}\n${run(`if (db.isMaster().setName) ${awaitPrimary}\n${countCollections}`)} >>${reportFile}`,
     probe: `HOME=$PWD exec ${mongoShell} ${address} --eval 1`,
     probeIntervalMs: scripts.probeIntervalMs,
     // Only a replica set has the log of operations that makes a dump consistent across collections.

@@ -3,7 +3,7 @@ import { listOf } from "../../../core/model/format-numbers.ts"
 import type { ServiceFacts } from "../../../core/model/services.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { containersOf } from "../containers.ts"
-import type { LocalService, ServiceRecord, Storage } from "../records.ts"
+import type { ImageSoftware, LocalService, ServiceRecord, Storage } from "../records.ts"
 import { provenanceOf } from "./mounted-files.ts"
 import { describeWanted, wantedOf } from "./prepare.ts"
 import { type AppliedContainer, changedSettings, loginChange, officialImageOf } from "./settings.ts"
@@ -48,7 +48,7 @@ export async function compareWithWanted(
   }
 }
 
-async function builtImageOf(service: LocalService) {
+async function builtImageOf(service: LocalService): Promise<Pick<ImageSoftware, "id" | "env"> | undefined> {
   const { digest, settings } = wantedOf(service)
   const part = (await provenanceOf(service.agentDir, digest)).parts?.[settings.names[0] ?? ""]
   return part && (await containersOf(service)).image(part)
@@ -60,17 +60,17 @@ export function conflictOf(
   present: Pick<AppliedContainer, "login" | "names">,
   next: Pick<AppliedContainer, "login" | "names">,
 ): Compared["conflict"] {
-  const [{ name }, apply] = [record.spec, commandFor(record, "apply")]
+  const [{ name, region }, apply] = [record.spec, commandFor(record, "apply")]
   const change = loginChange(present.login, next.login)
   if (change === "names")
     return {
       because: `the variables of the service ${name} name another user or database than its data has`,
-      advice: `Undo that change. To move the data to the new names instead, an administrator stops all writes, and runs on its server: ${commandFor(record, "export", "FILE")} && ${commandFor(record, "import", "FILE")}`,
+      advice: `Undo that change. To move the data to the new names instead, an administrator runs on its server: immunity maintenance on ${record.app} --stop --region ${region} && ${commandFor(record, "export", "FILE")} && ${commandFor(record, "import", "FILE")} && immunity maintenance off ${record.app} --region ${region}`,
     }
   if (change === "passwords")
     return {
-      because: `the service ${name} still has its former password`,
-      advice: `To restart it with the new one, run: ${apply}. Instances with the former password cannot connect from then on. Otherwise, undo the change.`,
+      because: `the service ${name} has another password than its variables now give`,
+      advice: `To restart it with the password of its variables, run: ${apply}. Instances that have another one cannot connect from then on. Otherwise, undo the change.`,
     }
   const missing = next.names.filter((one) => !present.names.includes(one))
   const taken = present.names.filter((one) => record.wanted?.takenNames.includes(one))

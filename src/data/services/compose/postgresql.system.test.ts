@@ -55,12 +55,13 @@ describe.skipIf(!engine)("PostgreSQL from a Compose file", { timeout: 600_000 },
     const log = await db.services().log(`shop.production.${policyOf(shop).name}`, 0, 100_000)
     expect(JSON.stringify(log)).not.toContain("$ecret")
 
-    await db.apply(
-      await released(db.agentDir, { ...shop, files: { "init/1.sql": `${init} SELECT pg_sleep(4);` } }),
-    )
     const output = () =>
       engine.command("logs", engine.command("ps", "--quiet", "--filter", "name=private").trim())
-    await expect.poll(output, { timeout: 60_000 }).toContain("INSERT 0 1")
+    for (const seconds of [3_600, 4]) {
+      const files = { "init/1.sql": `${init} SELECT 'sleeps ${seconds};'; SELECT pg_sleep(${seconds});` }
+      await db.apply(await released(db.agentDir, { ...shop, files }))
+      await expect.poll(output, { timeout: 60_000 }).toContain(`sleeps ${seconds};`)
+    }
     await db.restartAgent(() => expect(existsSync(join(db.home, "storage"))).toBe(false))
     await db.ready()
     expect(await db.fromNetwork(client, psql("web:of-web", notes))).toBe("seed")
@@ -83,7 +84,7 @@ describe.skipIf(!engine)("PostgreSQL from a Compose file", { timeout: 600_000 },
 
     const rotated = { ...shop, secrets: { "file.password": "rotated" } }
     await db.release(rotated)
-    expect(db.facts()?.compared?.conflict?.because).toContain("still has its former password")
+    expect(db.facts()?.compared?.conflict?.because).toContain("has another password")
     expect(JSON.stringify(db.facts())).not.toContain("rotated")
     expect(String(await db.dump())).toContain("seed")
     expect(db.container()).toBe(container)
@@ -156,7 +157,7 @@ describe.skipIf(!engine)("PostgreSQL from a Compose file", { timeout: 600_000 },
     expect(await db.fromNetwork(client, psql("postgres:built", notes, "postgres"))).toBe("seed,new")
   })
 
-  it("is copied for a trial, restored from a snapshot, and started afresh for an exploration", async () => {
+  it("is copied for a trial, restored from a snapshot, and started for an exploration and a test restore", async () => {
     const db = await composeServiceOn(engine, shop)
     await db.ready()
     const [policy, signal, copiesIn] = [policyOf(shop), AbortSignal.timeout(300_000), testFolder()]
@@ -201,5 +202,13 @@ describe.skipIf(!engine)("PostgreSQL from a Compose file", { timeout: 600_000 },
     await using folder = throwawayFolder(copiesIn)
     await using exploration = await openThrowaway({ ...environment, dir: folder.dir, declared })
     expect(await exploration.query("postgresql", `SELECT current_user, (${notes})`)).toBe("user|seed\n")
+
+    await db.fromNetwork(client, psql("web:of-web", "UPDATE notes SET text = 'stored'"))
+    await db.services().stopAll()
+    const stored = { data: join(db.home, "storage/data"), password: "", port: 5_432 }
+    await using other = throwawayFolder(copiesIn)
+    const restored = stores.services.map((service) => ({ ...service, stored }))
+    await using test = await openThrowaway({ ...environment, dir: other.dir, declared: restored })
+    expect(await test.query("postgresql", notes)).toBe("stored\n")
   })
 })

@@ -2,9 +2,10 @@ import type { InstanceSpec } from "../src/core/state/effects.ts"
 import type { Difference } from "../src/core/state/events.ts"
 import type { AgentInstance } from "../src/ports/agent.ts"
 import type { Mount } from "../src/testing/memory-storage.ts"
+import type { GroupStart } from "./container-group.ts"
 import type { Nature } from "./scenario.ts"
 
-export type SimInstance = {
+export type SimInstance = Partial<Pick<GroupStart, "worksAt" | "fault">> & {
   /** The number of the instance on this server. */
   readonly serial: number
   readonly spec: InstanceSpec
@@ -39,8 +40,10 @@ export function stateOf(instance: SimInstance, now: number): AgentInstance["stat
 export const restartsOf = ({ group, nature, restarts, startedAt }: SimInstance, now: number): number =>
   group !== undefined && nature === "crashes" ? Math.floor((now - startedAt) / 3_000) : restarts
 
-export const responds = ({ endedAt, readyAt, isHung }: SimInstance, now: number): boolean =>
-  endedAt === undefined && now >= readyAt && !isHung
+export const responds = (
+  { endedAt, readyAt, worksAt = readyAt, isHung }: SimInstance,
+  now: number,
+): boolean => endedAt === undefined && now >= worksAt && !isHung
 
 /** Whether it belongs to a process type beside the application's main one. */
 export const isWorker = ({ run }: Pick<InstanceSpec, "run">): boolean =>

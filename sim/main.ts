@@ -7,6 +7,7 @@ import { generateWithHistory } from "./generate-history.ts"
 import { generateWithMoves } from "./generate-moves.ts"
 import { Digest } from "./random.ts"
 import { type Outcome, run } from "./run.ts"
+import type { Scenario } from "./scenario.ts"
 import { type Reproduction, shrink } from "./shrink.ts"
 import { moveSituations, type Situation, situations } from "./situations.ts"
 import { asDiagram, asText } from "./trace.ts"
@@ -17,7 +18,8 @@ npm run suite -- simulator --seed 190 --shrink [--out FILE]       the same, as f
 npm run suite -- simulator --replay FILE [--trace|--all|--diagram]
 npm run suite -- simulator --history ...                          the seeds with shared harm, late faults and long outages
 npm run suite -- simulator --defaults ...                         the seeds with the file that init writes
-npm run suite -- simulator --moves ...                            the seeds that rename regions and folders`
+npm run suite -- simulator --moves ...                            the seeds that rename regions and folders
+npm run suite -- simulator --compose ...                          any of them, with groups of containers as instances`
 
 const { values: options } = parseArgs({
   options: {
@@ -27,6 +29,7 @@ const { values: options } = parseArgs({
     history: { type: "boolean", default: false },
     defaults: { type: "boolean", default: false },
     moves: { type: "boolean", default: false },
+    compose: { type: "boolean", default: false },
     seed: { type: "string" },
     replay: { type: "string" },
     shrink: { type: "boolean", default: false },
@@ -39,13 +42,15 @@ const { values: options } = parseArgs({
 })
 
 const maxListed = 50
-const scenarioOf = options.moves
+const generator = options.moves
   ? generateWithMoves
   : options.defaults
     ? generateWithDefaults
     : options.history
       ? generateWithHistory
       : generate
+const scenarioOf = (seed: number): Scenario =>
+  options.compose ? { ...generator(seed), managed: false, isCompose: true } : generator(seed)
 
 function whole(name: string, text: string): number {
   const number = Number(text)

@@ -9,6 +9,8 @@ export type Scenario = {
   readonly replicas: number
   /** Whether a platform runs the pools as groups. */
   readonly managed?: boolean | undefined
+  /** Whether each instance is a group of containers, which may start only in part. */
+  readonly isCompose?: boolean | undefined
   readonly apps: readonly AppPlan[]
   /** The probability of each fault of a call within a burst. */
   readonly calls: Readonly<Partial<Record<CallFault, number>>>

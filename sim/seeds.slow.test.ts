@@ -23,6 +23,10 @@ describe("the simulation", () => {
     expect(moveSituations.filter((situation) => !reached[situation])).toEqual([])
   })
 
+  it("violates no invariant in 40 seeds whose instances are groups of containers", async () => {
+    expect(await simulate("--compose", "--seeds", "40")).toMatchObject({ seeds: 40, violations: 0 })
+  })
+
   it("violates no invariant in 10 seeds with the file that init writes", async () => {
     expect(await simulate("--defaults", "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
   })

@@ -14,6 +14,7 @@ import type { RouterCounters } from "../src/ports/counters.ts"
 import type { Applied, Fence, Released } from "../src/ports/router.ts"
 import { MemoryServices } from "../src/testing/memory-services.ts"
 import { MemoryStorage } from "../src/testing/memory-storage.ts"
+import { startGroup } from "./container-group.ts"
 import { addressOf, responds, restartsOf, type SimInstance, stateOf } from "./instance.ts"
 import type { SimJob, Work } from "./job.ts"
 import { Platform } from "./platform.ts"
@@ -44,6 +45,8 @@ export class Server {
   readonly storage = new MemoryStorage()
   /** The only application whose data folders are modelled. */
   appWithFolders: string | undefined
+  /** Set if instances are groups of containers. */
+  containersKilledUntil: number | undefined
   moveProblem: string | undefined
   readonly pruned = new Set<Digest>()
   tables: Readonly<Record<string, Table>> = {}
@@ -371,6 +374,8 @@ export class Server {
       unreadyUntil: 0,
       differences: [],
       busyUntil: 0,
+      ...(this.containersKilledUntil !== undefined &&
+        startGroup(spec.id, nature, now, this.#chance, now < this.containersKilledUntil)),
     }
     this.instances.set(spec.id, instance)
     this.observer?.instanceStarted(instance)
@@ -492,14 +497,16 @@ export class Server {
   #seen(instance: SimInstance, now: number): AgentInstance {
     const state = stateOf(instance, now)
     const ended = state === "ended"
-    const exit = { code: 1, signal: undefined, because: "ended with exit code 1" }
+    const subject = instance.fault === undefined ? "" : `its container ${instance.fault} `
+    const exit = { code: 1, signal: undefined, because: `${subject}ended with exit code 1` }
+    const hasAddress = instance.worksAt === undefined || now >= instance.readyAt
     const count = restartsOf(instance, now)
     return {
       ...(instance.group && { group: instance.group, crashes: count > 0 ? { count, exit } : undefined }),
       id: instance.spec.id,
       app: instance.app,
       state,
-      address: addressOf(instance),
+      address: hasAddress ? addressOf(instance) : undefined,
       ...(instance.isHung && state === "unready" && { unresponsive: true }),
       startedAt: instance.startedAt,
       exit: ended ? exit : undefined,

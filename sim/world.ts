@@ -58,6 +58,7 @@ export class World {
     this.source = new SourceModel(scenario.apps, now)
     this.server = new Server("local", this.timeline, this.chance, (commit) => this.source.natureOf(commit))
     this.databases = new Databases(this.source)
+    if (scenario.isCompose) this.server.containersKilledUntil = scenario.calmFrom
     if (scenario.apps[0]?.releases[0]?.declares) this.server.appWithFolders = scenario.apps[0].name
     if (scenario.apps[0]?.init) this.server.workOf = (job) => this.dataJobs.begin(job)
     this.policies = new Map(

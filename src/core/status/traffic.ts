@@ -181,6 +181,8 @@ function failingSide(situation: Situation, region: Region): Description | undefi
       sentence: `This includes the time before ${next} failed its analysis and lost its traffic.`,
     }
   if (proposed && region.weights[active.number]) return proposed
+  // A release whose instances keep crashing has no weight between two of them.
+  if (active.hadTraffic && active.crashes > 0 && !region.weights[active.number]) return undefined
   const { canary, control: baseline } = errorVerdict(active, active.lastEvaluation?.verdicts ?? []) ?? {}
   const isBaselineFailing =
     active.expedited ||

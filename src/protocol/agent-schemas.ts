@@ -171,7 +171,10 @@ const testJob = {
 /** Contents by a name that becomes part of a file name. */
 const files = Type.Record(Type.String({ pattern: "^[\\w-][\\w.-]{0,252}$" }), Type.String(), only)
 
-const ExploredRelease = Type.Object({ digest, run: Run, prepare: Type.Array(command, { maxItems: 2 }) }, only)
+const ExploredRelease = Type.Object(
+  { digest, run: Run, prepare: Type.Array(ImageRun.properties.start, { maxItems: 2 }) },
+  only,
+)
 
 const exploration = { candidate: ExploredRelease, baseline: ExploredRelease, settings: ExploreSettings }
 

@@ -1,45 +1,18 @@
-import { mkdtempSync } from "node:fs"
 import type { Page } from "playwright-core"
 import { afterAll, describe, expect, it, onTestFinished } from "vitest"
 import { slowMinute } from "../../src/testing/wait.ts"
 import { noBrowser, openBrowser } from "../support/browser.ts"
-import { Cluster } from "../support/cluster.ts"
-import { commandLineOf } from "../support/for-tests.ts"
 import { api, composeFile, filesOf, roles } from "./notes-product.ts"
+import { openSite } from "./site.ts"
 import { dockerWithStandIns } from "./stand-ins.ts"
 
 const engine = await dockerWithStandIns()
 afterAll(() => engine?.close())
 
-const pipeline = (region: string, more = "") => `version: 1
-app: papi
-${roles}${more}
-run: { drain: 2s }
-regions:
-  - { name: production, ${region} }
-`
-
 describe.skipIf(!engine)("a product that runs from its Compose file", () => {
   if (!engine) return
 
-  async function open(region: string, more?: string) {
-    const cluster = await Cluster.open(1, ([port]) => pipeline(`listen: ${port}, ${region}`, more), {
-      args: ["--engine", engine?.socket ?? ""],
-      app: mkdtempSync(`${engine?.folder()}/empty-`),
-    })
-    onTestFinished(async () => {
-      await cluster.close()
-      expect(engine?.command("ps", "--all", "--format", "{{.Names}}")).toBe("")
-      expect(engine?.command("network", "ls", "--quiet", "--filter", "label=immunity.group")).toBe("")
-    })
-    cluster.serve()
-    const first = cluster.commit("Open", "none", filesOf(1))
-    await cluster.add()
-    await cluster.climb(first, "succeeded")
-    const site = `http://127.0.0.1:${cluster.ports[1]}`
-    const text = async (path: string, method = "GET") => (await fetch(site + path, { method })).text()
-    return { cluster, site, text, immunity: commandLineOf(cluster) }
-  }
+  const open = (region: string) => openSite(engine, { keys: roles, region, files: filesOf(1) })
 
   const imageOf = (service: string) =>
     new Set(
@@ -84,7 +57,7 @@ describe.skipIf(!engine)("a product that runs from its Compose file", () => {
       "the rollback",
       async () => {
         await text("/api/any/crash").catch(() => undefined)
-        return (await cluster.rollout(4)).summary.endedAt
+        return (await cluster.rollout(4)).summary.word === "Rolled back" || undefined
       },
       4 * slowMinute,
     )

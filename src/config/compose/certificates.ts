@@ -19,9 +19,13 @@ const declaredFiles = ({
     typeof tls === "object" && tls[form] !== undefined ? [[form, tls[form]] as const] : [],
   )
 
+const keepsCertbotFolder = ({ declared: { data = [] } }: Member): boolean =>
+  data.some((path) => typeof path === "string" && contains(certbotFolder, path))
+
 /** Whether a mount would have brought certificates that no commit has. */
 export const isReplacedByCertificate = (member: Member, target: string, isCommitted: boolean): boolean =>
   member.role === "instance" &&
+  !keepsCertbotFolder(member) &&
   (contains(certbotFolder, target) ||
     (!isCommitted && declaredFiles(member).some(([, path]) => contains(target, path))))
 
@@ -37,7 +41,9 @@ export function certificateMounts(
   const isCaddy = /^caddy/.test(posix.basename(splitImage(container.image ?? baseImage ?? "").repository))
   const places = [
     ...declaredFiles(member),
-    ...(usesCertbot && member.role === "instance" ? [["certbot", certbotFolder] as const] : []),
+    ...(usesCertbot && member.role === "instance" && !keepsCertbotFolder(member)
+      ? [["certbot", certbotFolder] as const]
+      : []),
     ...(isCaddy && member.declared.tls ? [["caddy", caddyFolder] as const] : []),
   ]
   return places.map(([form, target]) => ({ kind: "certificate", form, target, names }))

@@ -159,21 +159,30 @@ export class GroupMounts {
     const { folder, tree } = this.#parts
     const copy = join(folder, "tree", posix.relative(tree, committed(tree, path)))
     await copyCommitted(tree, path, copy, isReadOnly ? undefined : uidOf(member))
-    // The engine cannot create a mount point inside a read-only mount.
-    for (const inner of member.mounts) {
-      const isFolder =
-        inner.kind === "group" || inner.kind === "tmpfs" || (inner.kind === "data" && !inner.isFile)
-      const at = posix.relative(target, inner.target)
-      if (
-        isFolder &&
-        isWithin(inner.target, [target]) &&
-        !at.includes("/") &&
-        !lstatSync(join(copy, at), { throwIfNoEntry: false })
-      )
-        await mkdir(join(copy, at))
-    }
+    for (const inner of member.mounts)
+      if (isReadOnly && inner.target.startsWith(`${target}/`))
+        await createMountPoint(copy, posix.relative(target, inner.target), isFileMount(inner, tree))
     return copy
   }
+}
+
+/** The engine cannot create one inside a read-only mount. It stops at a link, which may lead to any folder of this server. */
+async function createMountPoint(copy: string, path: string, isFile: boolean): Promise<void> {
+  const names = path.split("/")
+  for (const at of names.keys()) {
+    const place = join(copy, ...names.slice(0, at + 1))
+    const found = lstatSync(place, { throwIfNoEntry: false })
+    if (found && !found.isDirectory()) return
+    if (found) continue
+    await (isFile && at === names.length - 1 ? writeFile(place, "") : mkdir(place))
+    await openTree(place)
+  }
+}
+
+function isFileMount(mount: ComposeMount, tree: string): boolean {
+  if (mount.kind === "commit") return lstatSync(committed(tree, mount.path)).isFile()
+  if (mount.kind === "certificate") return mount.form === "certificate" || mount.form === "key"
+  return mount.kind === "value" || mount.kind === "text" || (mount.kind === "data" && mount.isFile === true)
 }
 
 /** A committed link may lead to a file of this server. */

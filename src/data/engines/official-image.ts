@@ -1,4 +1,4 @@
-import type { Scripts } from "./engine.ts"
+import type { Scripts } from "./scripts.ts"
 
 type Variables = Readonly<Record<string, string>>
 

@@ -4,8 +4,8 @@ import { existsSync } from "node:fs"
 import { mkdtemp, rename } from "node:fs/promises"
 import { basename, join } from "node:path"
 import type { DataProof } from "../../core/model/services.ts"
+import { deleteFolder } from "./delete-folder.ts"
 import { incomingIn, type LocalService, offeredIn, readStorage, writeStorage } from "./records.ts"
-import { deleteFolder } from "./storage.ts"
 
 /** The proof of the storage that is offered, or accepted but not in place yet. */
 export const offeredProof = async (home: string): Promise<DataProof | undefined> =>

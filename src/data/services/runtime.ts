@@ -1,7 +1,7 @@
 import { SecretMask } from "../../agent/logs/secret-mask.ts"
 import { fillIn } from "../../core/model/services.ts"
-import type { Scripts } from "../engines/engine.ts"
 import { engineOf, serviceAddress } from "../engines/index.ts"
+import type { Scripts } from "../engines/scripts.ts"
 import type { LocalService, Storage } from "./records.ts"
 
 /** A service with one folder of storage. */

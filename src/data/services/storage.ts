@@ -14,7 +14,6 @@ import {
   serviceLogin,
 } from "../../core/model/services.ts"
 import { startOf } from "../../providers/compute/proc.ts"
-import { withOwnNode } from "../../providers/containers/own-node.ts"
 import { withinFreeSpace } from "../disk.ts"
 import type { OwnNames } from "../engines/engine.ts"
 import { engineOf } from "../engines/index.ts"
@@ -24,6 +23,7 @@ import { removePrivateServers } from "./compose/private-servers.ts"
 import { ComposeRuntime } from "./compose/runtime.ts"
 import { ContainerRuntime } from "./container-runtime.ts"
 import { containerOf, containersOf, networkOf } from "./containers.ts"
+import { deleteFolder } from "./delete-folder.ts"
 import { type Load, loadDump } from "./load-dump.ts"
 import { ProgramRuntime } from "./program-runtime.ts"
 import {
@@ -32,7 +32,6 @@ import {
   type LocalService,
   offeredIn,
   readStorage,
-  type ServiceServer,
   type Software,
   type Storage,
   storageIn,
@@ -173,25 +172,6 @@ async function setAside(home: string): Promise<void> {
 
 export const replacedStorage = async (home: string): Promise<readonly string[]> =>
   (await readdir(home)).filter((name) => name.startsWith("replaced-")).map((name) => join(home, name))
-
-/** Without root, only another container can remove the files that a container has written. */
-export async function deleteFolder(server: ServiceServer, folder: string): Promise<void> {
-  const remove = (): Promise<void> => rm(folder, { recursive: true, force: true })
-  await remove().catch(async (error: NodeJS.ErrnoException) => {
-    if (error.code !== "EACCES" && error.code !== "EPERM") throw error
-    const containers = await containersOf(server)
-    const { command, mounts } = withOwnNode(
-      'for (const name of fs.readdirSync("/old")) fs.rmSync("/old/" + name, { recursive: true })',
-    )
-    const spec = {
-      image: await containers.emptyImage(),
-      entrypoint: command,
-      mounts: [...mounts, { source: folder, at: "/old", writable: true }],
-    }
-    await containers.run(spec, AbortSignal.timeout(600_000))
-    await remove()
-  })
-}
 
 /** Deletes all data of a service whose server has stopped, with its container. Its record stays. */
 export async function deleteStorage(service: LocalService): Promise<void> {

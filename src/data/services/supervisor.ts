@@ -16,6 +16,7 @@ import { type Comparison, compareWithWanted } from "./compose/comparison.ts"
 import { withSpec } from "./compose/prepare.ts"
 import { Concerns } from "./concerns.ts"
 import { containersOf, networkOf } from "./containers.ts"
+import { deleteFolder } from "./delete-folder.ts"
 import { saveLayer } from "./layer.ts"
 import { LoopbackForwarder } from "./loopback-forwarder.ts"
 import { acceptOffer, offeredProof } from "./offer.ts"
@@ -34,14 +35,7 @@ import { redefined, withImagePresent } from "./redefine.ts"
 import { startRelay, stopRelay, unlessEngineIsGone } from "./relay.ts"
 import type { StoredService } from "./runtime.ts"
 import { ServiceLog } from "./service-log.ts"
-import {
-  adoptIncoming,
-  createStorage,
-  deleteFolder,
-  deleteStorage,
-  runtimeOf,
-  storedService,
-} from "./storage.ts"
+import { adoptIncoming, createStorage, deleteStorage, runtimeOf, storedService } from "./storage.ts"
 
 type Health = Pick<ServiceFacts, "state" | "problem">
 

@@ -5,15 +5,10 @@ import { pipeline } from "node:stream/promises"
 import { countOfNoun } from "../../../core/model/format-numbers.ts"
 import { type DataProof, declaringFile, describeService } from "../../../core/model/services.ts"
 import { engineOf } from "../../../data/engines/index.ts"
+import { deleteFolder } from "../../../data/services/delete-folder.ts"
 import { homeOf, type LocalService, readRecord, serviceHomes } from "../../../data/services/records.ts"
 import { serviceServer } from "../../../data/services/service-server.ts"
-import {
-  deleteFolder,
-  deleteStorage,
-  replacedStorage,
-  runtimeOf,
-  storedService,
-} from "../../../data/services/storage.ts"
+import { deleteStorage, replacedStorage, runtimeOf, storedService } from "../../../data/services/storage.ts"
 import { contentOf, dumpService, importDump } from "../../../data/services/transfer.ts"
 import { identifyApp } from "../../../installation/app-names.ts"
 import { errorText } from "../../../lib/error-text.ts"

@@ -1,7 +1,7 @@
+import pg from "pg"
 import { quoted } from "../../../core/model/sql-names.ts"
 import { type OfficialImage, realServerHost } from "../official-image.ts"
 import { importFile, reportFile } from "../shell.ts"
-import { literal } from "./client.ts"
 import { faultsSql, nameIfUsedSql, sortOrderSql, tablesSql } from "./examination.ts"
 import { inEachDatabase, psql, scripts } from "./scripts.ts"
 
@@ -20,7 +20,7 @@ export const officialImage: OfficialImage = {
   withoutPassword: { POSTGRES_HOST_AUTH_METHOD: "trust" },
   passwordChange: {
     statements: ({ user, password }) =>
-      `SET log_statement = none; ALTER ROLE ${quoted(user)} PASSWORD ${literal(password)};`,
+      `SET log_statement = none; ALTER ROLE ${quoted(user)} PASSWORD ${pg.escapeLiteral(password)};`,
     code: `${signIn}\nprintf '%s\\n' "$STATEMENTS" | ${psql}`,
   },
   query: `${signIn}\nPGDATABASE=$DATABASE psql -X -qAt`,

@@ -1,6 +1,6 @@
 import { serviceLogin as app } from "../../../core/model/services.ts"
 import { shellQuoted } from "../../../core/model/shell.ts"
-import type { Scripts } from "../engine.ts"
+import type { Scripts } from "../scripts.ts"
 import { importFile, reportFile, withPrivateServer } from "../shell.ts"
 import { encodedDatabases, faultsSql, nameIfUsedSql, sortOrderSql, tablesSql } from "./examination.ts"
 

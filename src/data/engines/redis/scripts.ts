@@ -1,4 +1,4 @@
-import type { Scripts } from "../engine.ts"
+import type { Scripts } from "../scripts.ts"
 import { importFile, reportFile, withPrivateServer } from "../shell.ts"
 
 const redisServer =

@@ -4,7 +4,8 @@ import { exit } from "../../src/lib/exit.ts"
 import { stopAtFirstFailure } from "../support/for-tests.ts"
 import { canBoot } from "./machine.ts"
 import { api, branch, linesOf, source, web } from "./pages.ts"
-import { longWait, Server } from "./server.ts"
+import { Server } from "./server.ts"
+import { longWait, visit } from "./site.ts"
 
 describe.skipIf(!canBoot)("on a server with one application", () => {
   stopAtFirstFailure()
@@ -13,16 +14,16 @@ describe.skipIf(!canBoot)("on a server with one application", () => {
   beforeAll(async () => {
     server = await Server.boot(cleanup, ["store"])
     await server.installAndDeploy()
-    await server.awaitShopState()
-    await server.visit("https://shop.example.com/", "item=tea")
-    expect((await server.shopState()).rows).toHaveLength(1)
-    server.inClone("git pull -q")
+    await server.shop.awaitState()
+    await server.shop.order("item=tea")
+    expect((await server.shop.state()).rows).toHaveLength(1)
+    server.shop.inClone("git pull -q")
   })
   afterAll(() => cleanup.disposeAsync())
 
   async function storeServes() {
     const load = (path: string) => () =>
-      server.visit(`https://store.example.com${path}`).then(({ body }) => body)
+      visit(server.network, `https://store.example.com${path}`).then(({ body }) => body)
     await expect.poll(load("/api/items"), { timeout: longWait, interval: 1_000 }).toBe('["tea"]')
     await expect.poll(load("/")).toContain("<h1>Store</h1>")
   }
@@ -41,26 +42,26 @@ describe.skipIf(!canBoot)("on a server with one application", () => {
   })
 
   it("the application moves to another branch", async () => {
-    server.inClone(linesOf(branch).join("\n"))
+    server.shop.inClone(linesOf(branch).join("\n"))
     await server.follow(source, [["Confirm", "y"]])
-    server.inClone("git commit --allow-empty -m 'Release from stable' && git push")
-    await server.headIsLive()
+    server.shop.inClone("git commit --allow-empty -m 'Release from stable' && git push")
+    await server.shop.headIsLive()
   })
 
   it("everything returns after a power cut", async () => {
-    const before = await server.shopState()
+    const before = await server.shop.state()
     await server.cutPower()
-    expect(await server.awaitShopState()).toEqual(before)
+    expect(await server.shop.awaitState()).toEqual(before)
     await storeServes()
-    await server.headIsLive()
+    await server.shop.headIsLive()
   })
 
   it("a new server recovers all three applications, and deploys the next push to the new branch", async () => {
-    const before = await server.shopState()
+    const before = await server.shop.state()
     await server.loseAndRecover()
-    expect(await server.awaitShopState()).toEqual(before)
+    expect(await server.shop.awaitState()).toEqual(before)
     await storeServes()
-    server.inClone("git commit --allow-empty -m 'Release on the new server' && git push")
-    await server.headIsLive()
+    server.shop.inClone("git commit --allow-empty -m 'Release on the new server' && git push")
+    await server.shop.headIsLive()
   })
 })

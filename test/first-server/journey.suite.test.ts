@@ -12,11 +12,14 @@ import { progress } from "../support/steps.ts"
 import { canBoot } from "./machine.ts"
 import { column, firstServerSteps, linesOf, status, tunnel, unlock } from "./pages.ts"
 import { Server } from "./server.ts"
+import { type Site, visit } from "./site.ts"
 
 describe.skipIf(!canBoot)("on an empty Debian", () => {
   stopAtFirstFailure()
   const cleanup = new AsyncDisposableStack()
   let server: Server
+  let market: Site
+  const onBoth = <T>(act: (site: Site) => Promise<T>) => Promise.all([server.shop, market].map(act))
   beforeAll(async () => {
     server = await Server.boot(cleanup)
   })
@@ -25,7 +28,7 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
   it("eight commands lead to a site with HTTPS, a database, a backup and a private dashboard", async () => {
     const startedAt = performance.now()
     expect(await server.installAndDeploy()).toMatch(/backup: taken .*\(configuration, db\)/)
-    expect(await until("HTTPS", () => server.shopState())).toMatchObject({
+    expect(await until("HTTPS", () => server.shop.state())).toMatchObject({
       url: "https://shop.example.com",
       rows: [],
     })
@@ -35,38 +38,50 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
     expect(length).toBeLessThanOrEqual(8)
     expect(server.network.messages[0]).toContain("This is a test")
     await expect(once(connect(7300, server.network.server), "connect")).rejects.toThrow("ECONNREFUSED")
-    expect(server.inClone("git pull -q && git show --name-only --format=")).toBe(
+    expect(server.shop.inClone("git pull -q && git show --name-only --format=")).toBe(
       ".immunity.schema.json\nimmunity.yaml",
     )
   })
 
+  it("a second product runs from its Compose file, with a proxy, a front end, an API and a database", async () => {
+    market = await server.deployMarket()
+    expect(await market.awaitState()).toMatchObject({ url: "https://market.example.com", rows: [] })
+    expect((await visit(server.network, "https://market.example.com/")).body).toContain("<h1>Market</h1>")
+  })
+
   it("a user saves an order, a pushed migration adds a column, and no request fails", async () => {
-    await server.visit("https://shop.example.com/", "item=tea")
-    server.inClone(linesOf(column).join("\n"))
-    expect(await server.withVisitors(() => server.headIsLive())).toEqual(new Set([200]))
+    await onBoth(async (site) => {
+      await site.order("item=tea")
+      site.inClone(linesOf(column).join("\n"))
+      expect(await site.withVisitors(() => site.headIsLive())).toEqual(new Set([200]))
+      expect((await site.state()).rows).toEqual([{ id: 1, item: "tea", note: null }])
+    })
     await server.follow(status)
-    expect((await server.shopState()).rows).toEqual([{ id: 1, item: "tea", note: null }])
   })
 
   it("a release that fails only with its users' input is rolled back, and the chat is notified", async () => {
-    server.inClone(`sed -i 's/get("item")]/&.map(decodeURIComponent)/' server.js
-      git commit -am "Decode the item" && git push`)
-    const bad = server.inClone("git rev-parse --short=7 HEAD")
-    await server.withVisitors(() => server.statusHas(/Locked/), "item=100%25+tea")
-    await expect.poll(() => server.network.messages.join("\n")).toContain(bad)
-    const [revert = "", release = ""] = linesOf(unlock)
-    server.inClone(revert)
-    await server.follow({ commands: release, printed: [] }, [["Confirm", "y"]])
-    expect(await server.withVisitors(() => server.headIsLive())).toEqual(new Set([200]))
+    await onBoth(async (site) => {
+      site.inClone(`sed -i 's/get("item")]/&.map(decodeURIComponent)/' server.js
+        git commit -am "Decode the item" && git push`)
+      const bad = site.inClone("git rev-parse --short=7 HEAD")
+      await site.withVisitors(() => site.statusHas(/Locked/), "item=100%25+tea")
+      await expect.poll(() => server.network.messages.join("\n")).toContain(bad)
+      const [revert = "", release = ""] = linesOf(unlock)
+      site.inClone(revert)
+      await server.follow({ commands: release.replace("shop", site.name), printed: [] }, [["Confirm", "y"]])
+      expect(await site.withVisitors(() => site.headIsLive())).toEqual(new Set([200]))
+    })
   })
 
   it("a new server recovers from the key alone, and deploys the next push", async () => {
-    const before = await server.shopState()
+    const before = await onBoth((site) => site.state())
     await server.loseAndRecover()
-    expect(await server.awaitShopState()).toEqual(before)
+    expect(await onBoth((site) => site.awaitState())).toEqual(before)
     await signIn(server)
-    server.inClone("git commit --allow-empty -m 'Release on the new server' && git push")
-    await server.headIsLive()
+    await onBoth((site) => {
+      site.inClone("git commit --allow-empty -m 'Release on the new server' && git push")
+      return site.headIsLive()
+    })
   })
 })
 

@@ -4,11 +4,15 @@ import { join } from "node:path"
 import { postgresVersion } from "./images.ts"
 import type { Network } from "./network.ts"
 
-/** Pushes a fixture to a private repository of `team`. Returns a function that runs commands in the developer's clone. */
-export async function publishRepository(name: string, dir: string, { gitea }: Network) {
-  await gitea.call("POST", "orgs/team/repos", { name, private: true, default_branch: "main" })
+/**
+ * Pushes a fixture to a repository of `team`, and returns a function that runs commands in the developer's clone. It is
+ * private, unless it adds to the fixture `base`.
+ */
+export async function publishRepository(name: string, dir: string, { gitea }: Network, base?: string) {
+  await gitea.call("POST", "orgs/team/repos", { name, private: base === undefined, default_branch: "main" })
   const cwd = join(dir, name)
-  cpSync(join("test/fixtures/first-server", name), cwd, { recursive: true })
+  for (const fixture of [base ?? [], name].flat())
+    cpSync(join("test/fixtures/first-server", fixture), cwd, { recursive: true })
   const inClone = (commands: string) =>
     execFileSync("bash", ["-ec", commands], { cwd, encoding: "utf8", stdio: "pipe" }).trim()
   inClone(`find . -name compose.yaml -exec sed -i 's/postgres:15/postgres:${postgresVersion}/' {} +

@@ -1,11 +1,6 @@
-import { once } from "node:events"
 import { chmodSync, copyFileSync, writeFileSync } from "node:fs"
-import { request } from "node:https"
 import { basename, join } from "node:path"
-import { text } from "node:stream/consumers"
-import type { TLSSocket } from "node:tls"
 import { expect } from "vitest"
-import { sleep, until } from "../../src/testing/wait.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { missingIn, type Step } from "../guide/read-page.ts"
 import { packed } from "../support/packed.ts"
@@ -15,14 +10,12 @@ import { bootMachine } from "./machine.ts"
 import { type Network, openNetwork } from "./network.ts"
 import { deploy, install, linesOf } from "./pages.ts"
 import { publishRepository } from "./repositories.ts"
+import { Site } from "./site.ts"
 
-export const longWait = 20 * 60_000
-
-/** A server that starts as an empty Debian, with its owner's clone of the application `shop` and its visitors. */
+/** A server that starts as an empty Debian with the application `shop`. */
 export class Server {
   readonly network: Network
-  /** Runs commands in the developer's clone of `shop`. */
-  readonly inClone: (commands: string) => string
+  readonly shop: Site
   readonly #dir: string
   readonly #tarball: string
   readonly #cleanup: AsyncDisposableStack
@@ -34,11 +27,11 @@ export class Server {
     readonly dir: string
     readonly tarball: string
     readonly network: Network
-    readonly inClone: Server["inClone"]
+    readonly inClone: Site["inClone"]
     readonly cleanup: AsyncDisposableStack
   }) {
     this.network = parts.network
-    this.inClone = parts.inClone
+    this.shop = new Site("shop", "/", parts.inClone, parts.network)
     this.#dir = parts.dir
     this.#tarball = parts.tarball
     this.#cleanup = parts.cleanup
@@ -120,6 +113,18 @@ export class Server {
     return this.follow(deploy, this.initReplies("shop.example.com"))
   }
 
+  /** Deploys a product that runs from its Compose file: a proxy, a front end, the API of `shop`, and PostgreSQL. */
+  async deployMarket(): Promise<Site> {
+    const inClone = await publishRepository("market", this.#dir, this.network, "shop")
+    await this.network.onServer(`set -e
+      immunity app add https://git.example.com/team/market.git --name market
+      for key in DB_PASSWORD SESSION_SECRET; do echo "$key-of-the-market" | immunity config set market --secret $key --reason First --yes; done`)
+    inClone("git commit --allow-empty -m 'Open the market' && git push")
+    const market = new Site("market", "/orders", inClone, this.network)
+    await market.headIsLive()
+    return market
+  }
+
   async cutPower(): Promise<void> {
     await this.#machine?.reboot()
   }
@@ -134,57 +139,5 @@ export class Server {
       ["lost server", "yes\r"],
       ["recovery key", "/root/recovery-key\r"],
     ])
-  }
-
-  /** Loads a page or sends `form`, and checks the certificate. */
-  async visit(url: string, form?: string): Promise<{ readonly status: number; readonly body: string }> {
-    const { host, pathname: path } = new URL(url)
-    const options = { host: this.network.server, servername: host, headers: { host }, path, agent: false }
-    const sent = request({
-      ...options,
-      method: form ? "POST" : "GET",
-      rejectUnauthorized: false,
-      signal: AbortSignal.timeout(30_000),
-    })
-    const [response] = await once(sent.end(form), "response")
-    const { issuer, subjectaltname } = (response.socket as TLSSocket).getPeerCertificate()
-    expect([issuer.CN, subjectaltname]).toEqual([expect.stringContaining("Pebble"), `DNS:${host}`])
-    return { status: response.statusCode, body: await text(response) }
-  }
-
-  /** The address of `shop`, a signature made with its secret, and its orders. */
-  async shopState(): Promise<{ readonly rows: readonly unknown[] }> {
-    return JSON.parse((await this.visit("https://shop.example.com/state")).body)
-  }
-
-  /** The state of `shop` as soon as it responds. */
-  awaitShopState(): ReturnType<Server["shopState"]> {
-    return until("the site", () => this.shopState(), longWait, this.#status)
-  }
-
-  readonly #status = (): Promise<string> => this.network.onServer("immunity status shop")
-
-  async statusHas(wanted: RegExp): Promise<void> {
-    const check = () => sleep(3_000).then(async () => wanted.test(await this.#status()))
-    await step(`the status has ${wanted.source}`, () => until(wanted.source, check, longWait, this.#status))
-  }
-
-  /** The state is `Live` until each usual endpoint has been used again. */
-  headIsLive(): Promise<void> {
-    const head = this.inClone("git rev-parse --short=7 HEAD")
-    return this.statusHas(new RegExp(`(Healthy|Live): ${head} is live in production`))
-  }
-
-  /** Three visitors load the page every second, or send `form`. Returns their statuses, with 0 for a failed connection. */
-  async withVisitors(action: () => Promise<unknown>, form?: string): Promise<ReadonlySet<number>> {
-    const visits: Promise<number>[] = []
-    const load = (): Promise<number> =>
-      this.visit("https://shop.example.com/", form).then(
-        ({ status }) => status,
-        () => 0,
-      )
-    const timer = setInterval(() => visits.push(load()), 333)
-    await action().finally(() => clearInterval(timer))
-    return new Set(await Promise.all(visits))
   }
 }

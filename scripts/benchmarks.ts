@@ -18,6 +18,11 @@ export const benchmarks: Menu = {
   ...folder("release-time", "The time from a commit to the end of its rollout"),
   ...folder("migration-trial", "The time and the load of a migration trial and of a snapshot", "incidents"),
   ...folder("services", "The memory of a small installation with one PostgreSQL per region", "incidents"),
+  ...folder(
+    "compose",
+    "A release of a Compose product on 2 GB, and its latency beside plain Compose",
+    "tests",
+  ),
   ...folder("backup", "The time and the load of a backup, and the time to recover a server", "tests"),
   ...folder("router", "The router's throughput, beside HAProxy, nginx and Caddy"),
   ...folder("scale", "A control plane with thousands of applications", "incidents"),

@@ -12,6 +12,8 @@ export const noMemoryCgroup: string | undefined =
 
 /** A memory limit without swap, below the cgroup of this process. It must be empty when it is disposed of. */
 export class MemoryCgroup implements Disposable {
+  /** Its path in each hierarchy. */
+  readonly name = join(own ?? "", `immunity-test-${process.pid}`)
   readonly #dir = join(parent ?? "", `immunity-test-${process.pid}`)
   /** The prefix of a command that runs inside. */
   readonly enter: readonly string[] = [

@@ -116,7 +116,7 @@ compose:
   about: Runs the containers of a Compose file, instead of `start`. It needs Docker on one server per region, and the built-in router.
   rollback: restored
   loses: [folder, service]
-  see: reference/compose-keys.md
+  see: deploy/compose.md
   example: { services: { web: { role: instance, port: 80 } } }
 compose.files:
   about: The Compose files, of which later ones override earlier ones. They are read from each commit.

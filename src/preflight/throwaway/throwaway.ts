@@ -14,7 +14,7 @@ import type { Software } from "../../data/services/records.ts"
 import { findSoftware } from "../../data/services/software.ts"
 import { volumeName } from "../../data/services/volumes.ts"
 import { containerProviders } from "../../installation/container-providers.ts"
-import { toolPath } from "../../installation/folders.ts"
+import { engineFile, toolPath } from "../../installation/folders.ts"
 import { localProviders } from "../../installation/local-providers.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Compute, Listener } from "../../ports/compute.ts"
@@ -320,6 +320,8 @@ class Environment {
       return network
     }
     const artifacts = artifactFolder(join(dir, "artifacts"))
+    // The cleaner must know the engine before a group has anything in it.
+    await writeFile(join(dir, engineFile), socket)
     const isolation = new GroupIsolation(
       { ...this.#place, shared: this.#shared },
       declared,

@@ -5,26 +5,19 @@ import { parseDockerfile } from "../../lib/dockerfile.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Artifacts, ArtifactTransfer, Trees } from "../../ports/artifacts.ts"
 import { type Builder, type BuildSpec, type Built, staticSite } from "../../ports/builder.ts"
-import type { Clock } from "../../ports/clock.ts"
 import type { Image, Images } from "../../ports/containers.ts"
 import type { GroupArtifact } from "../../ports/group-engine.ts"
 import type { Provenance, Provenances } from "../../ports/provenance.ts"
 import type { ImageRegistry } from "../../ports/registry.ts"
 import { type CommandParts, describeTimeout, runCommand } from "./command.ts"
-import { buildGroup } from "./group.ts"
+import { buildGroup, type GroupBuilderParts } from "./group.ts"
 import { writeSiteDockerfile } from "./site-dockerfile.ts"
 
-export type DockerBuilderParts = CommandParts & {
-  readonly containers: Images
-  readonly artifacts: Artifacts
-  readonly clock: Clock
-  /** Records the origin of every image that is built here. */
-  readonly provenances: Provenances
-  /** Throws, with the fix, unless this server can run releases of Compose files. */
-  readonly requireGroups?: ((signal: AbortSignal) => Promise<void>) | undefined
-  /** Receives images built here, and has those that CI built. */
-  readonly registry?: Pick<ImageRegistry, "publish" | "take" | "loginForBase"> | undefined
-}
+export type DockerBuilderParts = CommandParts &
+  GroupBuilderParts & {
+    /** Receives images built here, and has those that CI built. */
+    readonly registry?: Pick<ImageRegistry, "publish" | "take" | "loginForBase"> | undefined
+  }
 
 /** Runs the build's command, if any, and builds an image from the Dockerfile in its output folder. */
 export function dockerBuilder(parts: DockerBuilderParts): Builder {

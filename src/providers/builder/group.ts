@@ -9,11 +9,26 @@ import type { Digest } from "../../core/model/ids.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { isWithin } from "../../lib/file-trees.ts"
 import { groupDigest } from "../../lib/group-digest.ts"
+import type { Artifacts } from "../../ports/artifacts.ts"
 import type { BuildSpec, Built } from "../../ports/builder.ts"
-import type { DockerBuilderParts } from "./docker.ts"
+import type { Clock } from "../../ports/clock.ts"
+import type { Images } from "../../ports/containers.ts"
+import type { Provenances } from "../../ports/provenance.ts"
+import type { ImageRegistry } from "../../ports/registry.ts"
+
+export type GroupBuilderParts = {
+  readonly containers: Images
+  readonly artifacts: Artifacts
+  readonly clock: Clock
+  /** Records the origin of every image that is built here. */
+  readonly provenances: Provenances
+  readonly registry?: Pick<ImageRegistry, "loginForBase"> | undefined
+  /** Throws, with the fix, unless this server can run releases of Compose files. */
+  readonly requireGroups?: ((signal: AbortSignal) => Promise<void>) | undefined
+}
 
 type Job = {
-  readonly parts: DockerBuilderParts
+  readonly parts: GroupBuilderParts
   readonly spec: BuildSpec
   /** The real path of the commit's files. */
   readonly tree: string
@@ -24,7 +39,7 @@ type Job = {
 
 /** Throws with the name of the service whose image has failed. */
 export async function buildGroup(
-  parts: DockerBuilderParts,
+  parts: GroupBuilderParts,
   spec: BuildSpec & { readonly images: readonly ComposeImage[] },
   log: Job["log"],
   signal: AbortSignal,

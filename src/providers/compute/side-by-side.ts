@@ -69,6 +69,7 @@ export function sideBySide({ dir, processes, containers: open }: SideBySideParts
     streams: (id) => processes.streams?.(id) ?? opened?.streams?.(id),
     warnings: () => [
       ...(processes.warnings?.() ?? []),
+      ...(opened?.warnings?.() ?? []),
       ...(engineProblem === undefined ? [] : [engineProblem]),
     ],
     configurationOf: async (id) => (await ownerOf(id)).configurationOf?.(id),

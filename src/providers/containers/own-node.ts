@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process"
 import { basename } from "node:path"
-import type { SidecarSpec } from "./index.ts"
+import type { SidecarSpec } from "./sidecars.ts"
 
 const place = "/.throwaway"
 

@@ -45,6 +45,7 @@ export class Group {
   readonly #failures = new Map<string, { readonly count: number; readonly notBefore: number }>()
   /** A stop must not overtake a start. */
   readonly #steps = new SerialQueue()
+  readonly #saves = new SerialQueue()
   readonly #closed = new AbortController()
   #ending: Promise<void> | undefined
 
@@ -138,7 +139,7 @@ export class Group {
   /** Takes note of the engine's list, which may be out of date. `isAlive` looks at the processes instead. */
   observe(seen: Seen, isAlive: (container: Container) => boolean): void {
     const { phase, members, end } = this.record
-    if (end && phase !== "ended") return void this.#finish(shortGrace)
+    if (end && this.#mayRun) return void this.#finish(shortGrace)
     if (phase !== "ready") return
     this.#follow(seen)
     const isRunning = (name: string): boolean => {
@@ -161,7 +162,7 @@ export class Group {
     const exit: Exit = { code: undefined, signal: undefined, because: "stopped on request" }
     await this.#steps.run(async () => {
       if (!this.record.end) await this.update({ end: { exit } }).catch(() => undefined)
-      if (this.record.phase !== "ended") await this.#stopAll(grace)
+      if (this.#mayRun) await this.#stopAll(grace)
     })
   }
 
@@ -230,13 +231,21 @@ export class Group {
     return `its container ${name} is not healthy: ${clause}`
   }
 
-  update(change: Partial<GroupRecord>): Promise<void> {
-    this.record = { ...this.record, ...change }
-    return this.#context.save(this.record)
+  get #mayRun(): boolean {
+    return this.record.phase === "starting" || this.record.phase === "ready"
   }
 
-  close(): void {
+  update(change: Partial<GroupRecord>): Promise<void> {
+    this.record = { ...this.record, ...change }
+    return this.#saves.run(async () =>
+      this.#closed.signal.aborted ? undefined : this.#context.save(this.record),
+    )
+  }
+
+  /** Its record is not saved again afterwards. */
+  async close(): Promise<void> {
     this.#closed.abort()
     this.#log?.close()
+    await this.#saves.idle()
   }
 }

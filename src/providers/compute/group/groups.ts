@@ -4,6 +4,7 @@ import type { Digest } from "../../../core/model/ids.ts"
 import type { Duration } from "../../../core/model/time.ts"
 import type { UnkeptFiles } from "../../../core/model/unkept-files.ts"
 import { type ConfigurationPayload, payloadFor } from "../../../core/state/configuration-payload.ts"
+import { errorText } from "../../../lib/error-text.ts"
 import { discard } from "../../../lib/file-trees.ts"
 import { SerialQueue } from "../../../lib/serial-queue.ts"
 import type {
@@ -44,10 +45,12 @@ export class Groups implements Compute {
   readonly #layoutOf: (image: Digest, signal: AbortSignal) => Promise<ImageLayout>
   readonly #streams = new Map<string, TaskStreams>()
   readonly #removals = new Map<string, Promise<unknown>>()
+  readonly #unremoved = new Map<string, string>()
   /** A network must not get a visitor while it is being removed. */
   readonly #networkChanges = new SerialQueue()
   /** The container that a group's last health check has found unhealthy. */
   readonly #unhealthy = new Map<string, string | undefined>()
+  #hasResumed = false
 
   constructor(parts: GroupParts) {
     const { dir, containers, clock } = parts
@@ -84,7 +87,6 @@ export class Groups implements Compute {
       else void group.startUp()
     if (records.length > 0) this.#connectVisitors(AbortSignal.timeout(engineTimeout)).catch(() => undefined)
   }
-  #hasResumed = false
 
   has(id: string): boolean {
     this.#resume()
@@ -244,6 +246,10 @@ export class Groups implements Compute {
     this.#removeLater(id)
   }
 
+  warnings(): readonly string[] {
+    return [...this.#unremoved.values()]
+  }
+
   removalsEnded(): Promise<unknown> {
     return Promise.all(this.#removals.values())
   }
@@ -254,8 +260,10 @@ export class Groups implements Compute {
       if (record?.phase === "leaving") await this.#layers.rescue(record)
       if (record && !isListed(record)) await this.#remove(id)
     }
-    const retry = (): void =>
+    const retry = (error: unknown): void => {
+      this.#unremoved.set(id, `The containers of ${id} cannot be removed yet: ${errorText(error)}.`)
       void setTimeout(removalRetry, undefined, { ref: false }).then(() => this.#removeLater(id))
+    }
     this.#removals.set(
       id,
       attempt()
@@ -267,7 +275,7 @@ export class Groups implements Compute {
   async #remove(id: string): Promise<void> {
     const { dir, engine } = this.#parts
     const group = this.#groups.get(id)
-    group?.close()
+    await group?.close()
     await this.#networkChanges.run(() =>
       this.#list.change(() => engine.remove(id, AbortSignal.timeout(engineTimeout))),
     )
@@ -278,7 +286,7 @@ export class Groups implements Compute {
     await this.#configurations.remove(id)
     if (group) await this.#layers.forget(group.record)
     await this.#records.forget(id)
-    for (const known of [this.#groups, this.#streams, this.#unhealthy]) known.delete(id)
+    for (const known of [this.#groups, this.#streams, this.#unhealthy, this.#unremoved]) known.delete(id)
   }
 
   #connectVisitors(signal: AbortSignal): Promise<void> {

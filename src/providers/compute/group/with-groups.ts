@@ -13,6 +13,7 @@ export function withGroups(single: Compute, parts: GroupParts): Compute {
     stop: (id, grace, signal) => ownerOf(id).stop(id, grace, signal),
     forget: (id) => ownerOf(id).forget(id),
     list: async (signal) => (await Promise.all([single.list(signal), groups.list(signal)])).flat(),
+    warnings: () => groups.warnings(),
     wasKilled: (id) => ownerOf(id).wasKilled?.(id) ?? false,
     isUnlisted: async (id, signal) => ownerOf(id).isUnlisted?.(id, signal) ?? false,
     streams: (id) => ownerOf(id).streams?.(id),

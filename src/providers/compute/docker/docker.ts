@@ -1,7 +1,7 @@
 import type { Digest } from "../../../core/model/ids.ts"
 import type { UnkeptFiles } from "../../../core/model/unkept-files.ts"
 import { type ConfigurationPayload, payloadFor } from "../../../core/state/configuration-payload.ts"
-import type { Difference } from "../../../core/state/events.ts"
+import type { Difference, Exit } from "../../../core/state/events.ts"
 import type { Clock } from "../../../ports/clock.ts"
 import type {
   Compute,
@@ -36,7 +36,6 @@ import { refusePodFields } from "../no-pod-fields.ts"
 import { proportionalBytes } from "../proc.ts"
 import { ContainerListCache } from "./container-list-cache.ts"
 import { ContainerSpecs } from "./container-specs.ts"
-import { exitOf } from "./exit.ts"
 import { HealthCommands } from "./health-commands.ts"
 import { type ImageLayout, imageLayouts } from "./image-layout.ts"
 import { type ImagePlan, planOf } from "./image-plan.ts"
@@ -497,3 +496,20 @@ const specOf = (
   ...(spec.session && { session: spec.session }),
   about: { app: by.app, region: spec.region, release: spec.release, instance: spec.id, epoch: by.epoch },
 })
+
+function exitOf(container: Container, requested: boolean): Exit {
+  const { exitCode: code, memoryLimit } = container
+  const limit = memoryLimit === undefined ? "" : `: its limit is ${Math.round(memoryLimit / 1024 ** 2)} MB`
+  if (requested) return { code, signal: undefined, because: "stopped on request" }
+  if (container.outOfMemory) return { code, signal: "SIGKILL", because: `out of memory${limit}` }
+  // Podman does not report the lack of memory, but nothing else ends a container of ours with this code.
+  if (code === 137)
+    return { code, signal: "SIGKILL", because: `killed by SIGKILL, most likely out of memory${limit}` }
+  if (code === undefined)
+    return {
+      code,
+      signal: undefined,
+      because: "exited, although the container engine still reports it as running",
+    }
+  return { code, signal: undefined, because: `exited with code ${code}` }
+}

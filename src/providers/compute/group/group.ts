@@ -6,7 +6,6 @@ import { errorText } from "../../../lib/error-text.ts"
 import { SerialQueue } from "../../../lib/serial-queue.ts"
 import type { Container } from "../../../ports/containers.ts"
 import { StartRefused } from "../../../ports/group-engine.ts"
-import { exitOf } from "../docker/exit.ts"
 import type { HealthCommands } from "../docker/health-commands.ts"
 import type { GroupParts } from "./create.ts"
 import { MemberHealth } from "./health.ts"
@@ -98,7 +97,7 @@ export class Group {
         const { count = 0, notBefore = 0 } = this.#failures.get(name) ?? {}
         this.waiting = {
           name,
-          because: this.#about(name, `it ${exitOf(found, false).because}, and is started again`),
+          because: this.#about(name, `it ${exitOf(found).because}, and is started again`),
         }
         if (clock.mono() < notBefore) continue
         this.#failures.set(name, { count: count + 1, notBefore: clock.mono() + restartDelay(count) })
@@ -169,7 +168,7 @@ export class Group {
   #fail(name: string, seen: Seen): Promise<void> {
     const container = seen.get(name)
     const exit = container
-      ? exitOf(container, false)
+      ? exitOf(container)
       : { code: undefined, signal: undefined, because: "was removed" }
     const isStart = this.record.phase === "starting" && this.record.members.length > 1
     const hint =
@@ -248,4 +247,13 @@ export class Group {
     this.#log?.close()
     await this.#saves.idle()
   }
+}
+
+/** `because` continues the container's name. */
+function exitOf({ exitCode: code, outOfMemory, memoryLimit }: Container): Exit {
+  const limit = memoryLimit === undefined ? "" : ` at its limit of ${Math.round(memoryLimit / 1024 ** 2)} MB`
+  if (outOfMemory) return { code, signal: "SIGKILL", because: `ran out of memory${limit}` }
+  return code === 137
+    ? { code, signal: "SIGKILL", because: "was killed by SIGKILL, perhaps for lack of memory" }
+    : { code, signal: undefined, because: `exited with code ${code}` }
 }

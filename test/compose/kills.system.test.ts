@@ -53,7 +53,7 @@ describe.skipIf(!engine)("SIGKILL during the release of a group", () => {
     "of %s leaves no orphan and loses no write",
     { timeout: 20 * slowMinute },
     async (victim) => {
-      const { cluster, site, text, immunity } = await openSite(engine, {
+      const { cluster, site, text, unlock } = await openSite(engine, {
         keys: roles,
         region: "compare: none, bake: 4s",
         files: filesOf(1),
@@ -97,7 +97,7 @@ describe.skipIf(!engine)("SIGKILL during the release of a group", () => {
         }
         await cluster.climb(commit, ["succeeded", "failed", "rolled-back"])
         await cluster.quiet()
-        await immunity("unlock", "papi", "--reason", "x", "--yes")
+        await unlock()
 
         const known = async () =>
           (await cluster.agent.observe(["papi"], AbortSignal.timeout(10_000))).instances

@@ -93,7 +93,7 @@ db.exec("PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS entries (id integ
 const notes = () => db.prepare("SELECT note FROM entries").all().map(({ note }) => note)
 ${serve(`if (request.method === "POST") db.exec("INSERT INTO entries (note) VALUES ('milk')")
   try { response.end(request.url === "/api/notes" ? ${body} : "") } catch { response.writeHead(500).end() }`)}`
-      const { cluster, text, immunity } = await openSite(engine, {
+      const { cluster, text, unlock } = await openSite(engine, {
         keys: "compose: { services: { web: { role: instance, port: 80 }, api: instance } }\nrelease: { atStart: true, copy: true }\nexplore: { steps: 20 }",
         region: "compare: none, bake: 0s",
         files: {
@@ -120,8 +120,7 @@ ${serve(`if (request.method === "POST") db.exec("INSERT INTO entries (note) VALU
 
       cluster.commit("Break the API", "none", { "api/server.js": api("", "missing()") })
       expect(await outcomeOf(2)).toMatch(/api\/notes.* 500|500 .*api\/notes/)
-      await immunity("rollback", "papi#2", "--reason", "x", "--yes")
-      await immunity("unlock", "papi", "--reason", "x", "--yes")
+      await unlock()
 
       cluster.commit("Tidy the notes", "none", { "api/server.js": api("UPDATE entries SET note = ''") })
       expect(await outcomeOf(3)).toContain("its migration would empty entries.note in 1 of 1 row")

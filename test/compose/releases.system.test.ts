@@ -22,7 +22,7 @@ describe.skipIf(!engine)("a product that runs from its Compose file", () => {
   it("keeps its data, rebuilds only what has changed, and names the container at fault", {
     timeout: 15 * slowMinute,
   }, async () => {
-    const { cluster, text, immunity } = await open("compare: none, bake: 20s")
+    const { cluster, text, immunity, unlock } = await open("compare: none, bake: 20s")
     expect(await text("/")).toContain("Notes 1")
     expect(await text("/api/any/notes/milk", "POST")).toBe("milk\n")
     await expect.poll(() => text("/api/any/bot")).toBe("bot 1 saw 1 hello\n")
@@ -47,7 +47,7 @@ describe.skipIf(!engine)("a product that runs from its Compose file", () => {
       /its container api exited with code 1: Error: no such column/,
     )
     expect(await text("/api/any/notes")).toBe("milk\n")
-    await immunity("unlock", "papi", "--reason", "x", "--yes")
+    await unlock()
 
     const crashing = cluster.commit("Crash later", "none", {
       "api/api.js": api(2, 'if (what === "crash") process.exit(3)'),
@@ -65,7 +65,7 @@ describe.skipIf(!engine)("a product that runs from its Compose file", () => {
       word: "Rolled back",
       sentence: expect.stringContaining("its container api exited with code 3"),
     })
-    await immunity("unlock", "papi", "--reason", "x", "--yes")
+    await unlock()
 
     const renamed = composeFile.replaceAll('"notes:', '"files:').replace("  notes:", "  files:")
     const losing = cluster.commit("Rename the volume", "none", {
@@ -81,7 +81,7 @@ describe.skipIf(!engine)("a product that runs from its Compose file", () => {
     const accepted = await immunity(
       "accept",
       "papi#5",
-      "move volumes/notes to volumes/files",
+      "move folder volumes/notes to volumes/files",
       "--reason",
       "x",
       "--yes",

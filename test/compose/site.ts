@@ -39,7 +39,11 @@ export async function openSite(engine: RealEngine, { keys, region, files, values
   await cluster.climb(first, "succeeded")
   const site = `http://127.0.0.1:${cluster.ports[1]}`
   const text = async (path: string, method = "GET") => (await fetch(site + path, { method })).text()
-  return { cluster, site, text, immunity }
+  const unlock = async () => {
+    if ((await cluster.app()).locks.length > 0)
+      expect(await immunity("lock", "release", "papi", "--reason", "x", "--yes")).toMatchObject({ code: 0 })
+  }
+  return { cluster, site, text, immunity, unlock }
 }
 
 /** The instances that have a container, a network or a volume. */

@@ -190,7 +190,7 @@ compose.services.NAME.ignoreMiddlewares:
   loses: []
   example: [security-headers]
 compose.services.NAME.build:
-  about: Builds the image from this Dockerfile, for a service that only names an image. A path is short for `dockerfile`.
+  about: Builds the image, for a service that only names one. The path of a file is short for `dockerfile`, and that of a folder for `context`.
   rollback: restored
   loses: []
   otherwise: the build of the Compose file

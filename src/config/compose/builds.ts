@@ -41,7 +41,9 @@ function ownBuild(
 ): ComposeBuild {
   const build = at(tree, "build")
   const given: Exclude<Declaration["build"], string> =
-    typeof declared.build === "string" ? { dockerfile: declared.build } : declared.build
+    typeof declared.build === "string"
+      ? { [product.commit.find(declared.build).kind === "folder" ? "context" : "dockerfile"]: declared.build }
+      : declared.build
   const fail = (fix: string): never => {
     if (build && !given) wrong(build, fix)
     throw new Mistake(`compose.services.${name}.build: ${fix}`)
@@ -63,6 +65,12 @@ function ownBuild(
   const dockerfile = findDockerfile(product.commit, file)
   if (inline === undefined && dockerfile === undefined)
     fail(`${file} is not in the commit; commit it, or correct the path`)
+  const stray =
+    dockerfile && !build && !given?.context && !declared.files && sourceOnlyBeside(product.commit, dockerfile)
+  if (stray)
+    fail(
+      `${dockerfile} copies ${stray}, which is beside it, but the context is the repository's root; write build: { context: ${posix.dirname(dockerfile)}, dockerfile: ${dockerfile} }`,
+    )
   const secrets = itemsOf(at(build, "secrets")).map((use) => {
     const { target: id, content } = secretOf(product, "secrets", use)
     if (content.kind === "text") return wrong(use, "give the secret a file or an environment variable")
@@ -85,6 +93,17 @@ const findDockerfile = (commit: Commit, file: string): string | undefined =>
   [file, file.replace(/(?<=^|\/)Dockerfile$/, "dockerfile")]
     .map(commit.find)
     .find(({ kind }) => kind === "file" || kind === "submodule")?.path
+
+/** A file that the Dockerfile would find with its own folder as the context, and does not find in the root. */
+const sourceOnlyBeside = (commit: Commit, dockerfile: string): string | undefined =>
+  parseDockerfile(commit.read(dockerfile) ?? "")
+    .filter(({ keyword, flags }) => keyword === "COPY" && !flags.some((flag) => flag.startsWith("--from")))
+    .flatMap(({ words }) => words.slice(0, -1))
+    .find(
+      (source) =>
+        commit.find(source).kind === "absent" &&
+        ["file", "folder"].includes(commit.find(posix.join(posix.dirname(dockerfile), source)).kind),
+    )
 
 function addedFile(
   commit: Commit,

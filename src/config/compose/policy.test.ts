@@ -67,6 +67,24 @@ it("keeps templates, takes only the defaults in use, and never reads an example"
   expect(containerIn(read(), "api")?.envFiles).toEqual([{ path: ".env.production" }])
 })
 
+it("takes a declared folder as the context, and names the context that a declared Dockerfile needs", () => {
+  const withBuild = (build: string, copied = "site.conf") =>
+    readProduct(
+      { compose: { services: { web: { role: "instance", port: 80, build } } } },
+      {
+        "compose.yml": "services: { web: { image: me/web } }",
+        "web/Dockerfile": `FROM nginx\nCOPY ${copied} /etc/nginx/`,
+        "web/site.conf": "",
+      },
+    )
+  const dockerfile = "web/Dockerfile"
+  expect(containerIn(withBuild("web"), "web")?.build).toMatchObject({ context: "web", dockerfile })
+  expect(containerIn(withBuild(dockerfile, "web/site.conf"), "web")?.build).toMatchObject({ context: "." })
+  expect(errorsIn(withBuild(dockerfile))).toEqual([
+    expect.stringContaining("write build: { context: web, dockerfile: web/Dockerfile }"),
+  ])
+})
+
 it("gives the line to add for a service without a role", () => {
   const { db: _, ...others } = services
   expect(errorsIn(read({}, others))).toEqual([

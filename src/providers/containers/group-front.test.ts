@@ -14,8 +14,8 @@ async function portOf(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-async function get(port: number, host: string, path: string) {
-  const [response] = await once(request({ port, path, headers: { host } }).end(), "response")
+async function get(port: number, host: string, path: string, more = {}) {
+  const [response] = await once(request({ port, path, headers: { host, ...more } }).end(), "response")
   return { status: response.statusCode, headers: response.headers, body: await text(response) }
 }
 
@@ -68,6 +68,27 @@ describe("the front of a group", () => {
     const front = await portOf(runFront([route], 0))
     expect((await get(front, "www.shop.test", "/")).body).toBe("www.shop.test www.shop.test")
     expect((await get(front, "127.0.0.1:4000", "/")).body).toBe("shop.test shop.test")
+  })
+
+  it("renames a visitor's own origin with the host, and keeps redirects on the visitor's host", async () => {
+    const proxy = https.createServer(await selfSigned(), ({ url = "", headers }, response) =>
+      response
+        .writeHead(302, { location: `https:/${url}` })
+        .end(`${headers.origin} ${headers.referer} ${headers["x-forwarded-host"]}`),
+    )
+    const port = await portOf(proxy.listen(0))
+    const front = await portOf(runFront([{ service, port, tls: true, serverNames: ["shop.test"] }], 0))
+    const from = (origin: string, path: string) =>
+      get(front, "sandbox.test:81", path, { origin, referer: `${origin}/form` })
+
+    expect(await from("http://sandbox.test:81", "/shop.test/done?a")).toMatchObject({
+      body: "https://shop.test https://shop.test/form shop.test",
+      headers: { location: "http://sandbox.test:81/done?a" },
+    })
+    expect(await from("http://sandbox.test:82", "/shop.test.example/")).toMatchObject({
+      body: "http://sandbox.test:82 http://sandbox.test:82/form shop.test",
+      headers: { location: "https://shop.test.example/" },
+    })
   })
 
   it("passes an upgraded connection on in both directions", async () => {

@@ -50,13 +50,25 @@ function isMatch(pattern: string, host: string): boolean {
   return end === undefined ? host === start : host.startsWith(start) && host.slice(start.length).endsWith(end)
 }
 
-function send(
-  routes: readonly Route[],
-  request: IncomingMessage,
-  isUpgrade: boolean,
-): http.ClientRequest | undefined {
+type Sent = {
+  readonly outgoing: http.ClientRequest
+  /** The headers of a response, as the visitor gets them. */
+  readonly headersOf: (reply: IncomingMessage) => readonly string[]
+}
+
+/** The address with another origin, if its host is `host`. */
+function moved(address: string, host: string, origin: string): string {
+  const [, own, rest] = /^https?:\/\/([^/?#]*)(.*)$/i.exec(address) ?? []
+  return own?.toLowerCase() === host.toLowerCase() ? origin + rest : address
+}
+
+const mapped = (raw: readonly string[], names: RegExp, change: (value: string) => string): string[] =>
+  raw.map((text, i) => (i % 2 === 1 && names.test(raw[i - 1] ?? "") ? change(text) : text))
+
+function send(routes: readonly Route[], request: IncomingMessage, isUpgrade: boolean): Sent | undefined {
   const { url = "/", method } = request
-  const host = (request.headers.host ?? "").replace(/:\d+$/, "").toLowerCase()
+  const asked = request.headers.host ?? ""
+  const host = asked.replace(/:\d+$/, "").toLowerCase()
   const route = routeFor(routes, host, url)
   if (!route) return undefined
   const { service, port, prefix = "", strip, tls, serverNames = [] } = route
@@ -65,10 +77,20 @@ function send(
   const name = serverNames.some((one) => isMatch(one, host))
     ? host
     : (serverNames[0]?.replace("*", "www") ?? host)
-  const replaced = { ...(name !== host && { host: name }), ...(strip && { "x-forwarded-prefix": prefix }) }
+  const isRenamed = name !== host
+  const replaced = {
+    ...(isRenamed && { host: name, "x-forwarded-host": name }),
+    ...(strip && { "x-forwarded-prefix": prefix }),
+  }
+  // An application rejects a form whose origin is not its host. Another site's origin stays, and is still rejected.
+  const inward = (address: string): string => (isRenamed ? moved(address, asked, `https://${name}`) : address)
+  // A redirect under the other name would take a sandbox's visitor to production.
+  const scheme = request.headers["x-forwarded-proto"] === "https" ? "https" : "http"
+  const outward = (address: string): string =>
+    isRenamed ? moved(address, name, `${scheme}://${asked}`) : address
   const headers = [
     ...without(
-      request.rawHeaders,
+      mapped(request.rawHeaders, /^(origin|referer)$/i, inward),
       (one) => Object.hasOwn(replaced, one.toLowerCase()) || (!isUpgrade && hopByHop.test(one)),
     ),
     ...Object.entries(replaced).flat(),
@@ -84,10 +106,11 @@ function send(
   const outgoing = tls
     ? https.request({ ...options, agent: secure, servername: isIP(name) ? "" : name })
     : http.request({ ...options, agent: plain })
-  return outgoing.on("error", (error) => {
+  outgoing.on("error", (error) => {
     if (!request.socket.destroyed)
       console.error(`error: ${service}:${port} did not respond: ${error.message}`)
   })
+  return { outgoing, headersOf: ({ rawHeaders }) => mapped(rawHeaders, /^location$/i, outward) }
 }
 
 const without = (raw: readonly string[], isDropped: (name: string) => boolean): string[] =>
@@ -99,11 +122,12 @@ function forward(
   response: ServerResponse,
   added: readonly string[],
 ): void {
-  const outgoing = send(routes, request, false)
-  if (!outgoing) return void response.writeHead(404).end()
+  const sent = send(routes, request, false)
+  if (!sent) return void response.writeHead(404).end()
+  const { outgoing, headersOf } = sent
   outgoing.on("response", (reply) => {
     response.writeHead(reply.statusCode ?? 502, [
-      ...without(reply.rawHeaders, (name) => hopByHop.test(name)),
+      ...without(headersOf(reply), (name) => hopByHop.test(name)),
       ...added,
     ])
     // A stream of events may have no data for a long time.
@@ -119,7 +143,7 @@ function forward(
 
 function tunnel(routes: readonly Route[], request: IncomingMessage, client: Duplex, head: Buffer): void {
   client.on("error", () => undefined)
-  const outgoing = send(routes, request, true)
+  const outgoing = send(routes, request, true)?.outgoing
   if (!outgoing) return void client.destroy()
   const headOf = ({ statusCode, statusMessage }: IncomingMessage, headers: readonly string[]): Buffer =>
     Buffer.from(

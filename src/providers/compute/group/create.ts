@@ -80,7 +80,10 @@ export async function createGroup(
   }
   const plan = planGroup(spec, compose, containers, isolation)
   const foreign = isolation ? undefined : foreignHostOf(spec, compose, builtFor)
-  const entry = entryOf(plan, foreign !== undefined)
+  // Requests arrive under this name, so the application may put it into its pages.
+  const borrowed = plan.routes.flatMap(({ serverNames }) => serverNames?.[0] ?? [])
+  const isFenced = !isolation && foreignHostOf(spec, compose, [...builtFor, ...borrowed]) !== undefined
+  const entry = entryOf(plan, isFenced)
   const record: GroupRecord = {
     about: { app, region, release, instance: id, epoch },
     // Docker takes a container's gateway from its first network by name, and a change breaks its connections. So a
@@ -118,7 +121,7 @@ export async function createGroup(
   const image = plan.members[0]?.digest
   if (entry.name === frontName && image) {
     const settings = await engine.front(
-      { routes: plan.routes, headers: foreign ? ownOriginOnly : [] },
+      { routes: plan.routes, headers: isFenced ? ownOriginOnly : [] },
       folder,
     )
     await create(frontName, {
@@ -164,15 +167,15 @@ function entryOf({ routes, members }: GroupPlan, addsHeaders: boolean): GroupRec
   return { name: routes[0]?.service ?? members.at(-1)?.name ?? "", port: routes[0]?.port ?? discardPort }
 }
 
-/** A host of production that an image was built with, if the instance belongs to another region. */
+/** The first of `known` that is a host of production, if the instance belongs to another region. */
 function foreignHostOf(
   { run }: ComputeSpec,
   { productionHosts = [] }: ComposeRun,
-  builtFor: readonly string[],
+  known: readonly string[],
 ): string | undefined {
   return productionHosts.includes(run.env.IMMUNITY_HOST ?? "")
     ? undefined
-    : builtFor.find((host) => productionHosts.includes(host))
+    : known.find((host) => productionHosts.includes(host))
 }
 
 const ownOriginOnly = ["Content-Security-Policy", "connect-src 'self'; form-action 'self'"]

@@ -36,6 +36,7 @@ const Mount = Type.Union([
   object({ ...mounted, kind: Type.Literal("commit"), path }),
   object({ ...mounted, kind: Type.Literal("value"), key: text, source: text }),
   object({ ...mounted, kind: Type.Literal("text"), text }),
+  object({ ...mounted, kind: Type.Literal("variables") }),
   object({
     ...mounted,
     kind: Type.Literal("certificate"),

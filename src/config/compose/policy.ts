@@ -28,6 +28,7 @@ import {
   variablesOfContainer,
 } from "./defaults.ts"
 import { checkCycles } from "./dependencies.ts"
+import { envFileMounts } from "./env-file-mounts.ts"
 import { defined, integerIn } from "./fields.ts"
 import { mountsOf } from "./mounts.ts"
 import { openProduct } from "./open-product.ts"
@@ -80,7 +81,10 @@ function policyOf(product: Product, file: File, pins: Pins): ComposePolicy | und
     const container = withDefaults(product, part, routes)
     return {
       ...part,
-      container: { ...container, mounts: [...container.mounts, ...certificateMounts(part, served)] },
+      container: {
+        ...container,
+        mounts: [...container.mounts, ...envFileMounts(container, bare), ...certificateMounts(part, served)],
+      },
     }
   })
   const all = parts.map(({ container }) => container)

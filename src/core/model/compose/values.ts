@@ -41,6 +41,7 @@ export function resolveContainer(
   }
   const contentOf = (mount: ComposeMount): readonly (readonly [string, string])[] => {
     if (mount.kind === "text") return [[mount.target, expand(mount.text, lookup)]]
+    if (mount.kind === "variables") return [[mount.target, envFileOf(values)]]
     if (mount.kind !== "value") return []
     const content = lookup.valueOf(mount.key) ?? standIn?.(mount.key)
     if (content === undefined)
@@ -98,6 +99,15 @@ export const assigned = (
     const text = value === undefined ? lookup.valueOf(name) : expand(value, lookup)
     return text === undefined ? [] : [[name, text] as const]
   })
+
+/** Each value has the simplest quoting that holds it, because the dialects of such files agree only on that. */
+function envFileOf(values: ComposeValues): string {
+  const quoted = (value: string): string =>
+    /^[\w.,:/@%+=-]*$/.test(value) ? value : /['\r\n]/.test(value) ? JSON.stringify(value) : `'${value}'`
+  return Object.entries(values)
+    .flatMap(([name, value]) => (name.includes(".") ? [] : `${name}=${quoted(value)}\n`))
+    .join("")
+}
 
 function environmentOf(
   { name: service, envFiles, environment }: ComposeContainer,

@@ -182,7 +182,9 @@ async function createMountPoint(copy: string, path: string, isFile: boolean): Pr
 function isFileMount(mount: ComposeMount, tree: string): boolean {
   if (mount.kind === "commit") return lstatSync(committed(tree, mount.path)).isFile()
   if (mount.kind === "certificate") return mount.form === "certificate" || mount.form === "key"
-  return mount.kind === "value" || mount.kind === "text" || (mount.kind === "data" && mount.isFile === true)
+  return (
+    ["value", "text", "variables"].includes(mount.kind) || (mount.kind === "data" && mount.isFile === true)
+  )
 }
 
 /** A committed link may lead to a file of this server. */

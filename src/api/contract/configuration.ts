@@ -33,6 +33,13 @@ export const ConfigurationView = Type.Object({
     ),
   ),
   /** `run.config: env` and `build.config` of the newest release; absent before the first one. */
-  delivery: Type.Optional(Type.Object({ environment: Type.Boolean(), buildKeys: Type.Array(Type.String()) })),
+  delivery: Type.Optional(
+    Type.Object({
+      environment: Type.Boolean(),
+      buildKeys: Type.Array(Type.String()),
+      /** The Compose files decide which container gets a key. */
+      compose: Type.Optional(Type.Boolean()),
+    }),
+  ),
 })
 export type ConfigurationView = Static<typeof ConfigurationView>

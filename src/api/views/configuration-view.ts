@@ -23,6 +23,7 @@ export function configurationView(app: Application, sealer: Sealer): Configurati
     delivery: policy && {
       environment: policy.run.config === "env",
       buildKeys: [...(policy.build.config ?? [])],
+      ...(policy.run.compose && { compose: true }),
     },
     outsideProduction: outsideProduction(app, sealer),
     values: [

@@ -4,9 +4,10 @@ import { type ConfigurationView, isReservedVariable } from "./command-table.ts"
 export function configNotes(
   keys: readonly string[],
   region: string | undefined,
-  { delivery }: ConfigurationView,
+  { delivery }: Pick<ConfigurationView, "delivery">,
 ): readonly string[] {
-  const isValid = (key: string): boolean => /^\w+$/.test(key)
+  const isCompose = delivery?.compose ?? false
+  const isValid = (key: string): boolean => /^\w+$/.test(key) || (isCompose && key.includes("."))
   const isForBuild = (key: string): boolean => delivery?.buildKeys.includes(key) ?? false
   const rules: readonly (readonly [applies: (key: string) => boolean, note: string])[] = [
     [isReservedVariable, "reserved by Immunity and not passed as an environment variable; use another name"],
@@ -19,13 +20,13 @@ export function configNotes(
     ],
     [
       (key) => delivery !== undefined && /^(VITE|NEXT_PUBLIC|REACT_APP)_/.test(key) && !isForBuild(key),
-      "usually read at build time; add to build.config in immunity.yaml",
+      `usually read at build time; add to ${isCompose ? "the service's build.args in the Compose file" : "build.config in immunity.yaml"}`,
     ],
   ]
   const notes = rules.flatMap(([applies, note]) =>
     keys.some(applies) ? [`${keys.filter(applies).join(", ")}: ${note}`] : [],
   )
-  return delivery?.environment === false && keys.some((key) => !isForBuild(key))
+  return delivery?.environment === false && !isCompose && keys.some((key) => !isForBuild(key))
     ? [...notes, "to receive configuration as environment variables, set run.config: env in immunity.yaml"]
     : notes
 }

@@ -21,21 +21,22 @@ type ListedProcess = ResidentProcess & { readonly name: string; readonly parent:
 
 /**
  * Groups all processes by pid namespace, from /proc and without an engine. Needs root and an engine on this
- * machine; otherwise all results are empty.
+ * machine; otherwise all results are empty. Only what is asked for is read, at the first question.
  */
 export function processesByNamespace(): Namespaces {
-  const byNamespace = new Map<string, ListedProcess[]>()
+  let byNamespace: ReadonlyMap<string | undefined, readonly string[]> | undefined
+  const listed = new Map<string, readonly ListedProcess[]>()
   const own = namespaceOf("self")
-  for (const pid of pids()) {
-    const namespace = namespaceOf(pid)
-    if (namespace === undefined || namespace === own) continue
-    const found = statusOf(pid)
-    if (found) byNamespace.set(namespace, [...(byNamespace.get(namespace) ?? []), found])
+  const processesIn = (namespace: string): readonly ListedProcess[] => {
+    byNamespace ??= Map.groupBy(pids(), namespaceOf)
+    const found = listed.get(namespace) ?? byNamespace.get(namespace)?.flatMap((pid) => statusOf(pid) ?? [])
+    listed.set(namespace, found ?? [])
+    return found ?? []
   }
   return {
     of(first) {
       const namespace = first === undefined ? undefined : namespaceOf(String(first))
-      const found = namespace === undefined ? [] : (byNamespace.get(namespace) ?? [])
+      const found = namespace === undefined || namespace === own ? [] : processesIn(namespace)
       const inside = new Set(found.map(({ pid }) => pid))
       return found.map(({ pid, parent, name, resident }) => ({
         pid,

@@ -30,6 +30,7 @@ import {
 import { checkCycles } from "./dependencies.ts"
 import { envFileMounts } from "./env-file-mounts.ts"
 import { defined, integerIn } from "./fields.ts"
+import { checkForwardedScheme } from "./forwarded-scheme.ts"
 import { mountsOf } from "./mounts.ts"
 import { openProduct } from "./open-product.ts"
 import type { Member, Product } from "./product.ts"
@@ -89,6 +90,7 @@ function policyOf(product: Product, file: File, pins: Pins): ComposePolicy | und
   })
   const all = parts.map(({ container }) => container)
   checkSize(all)
+  if (hosts.length > 0) for (const container of all) checkForwardedScheme(product, container, routes)
   const services = parts.flatMap(
     (part) => (part.member.role === "service" && report.attempt(() => serviceOf(product, part, pins))) || [],
   )

@@ -29,10 +29,35 @@ describe("a service of a Compose file", () => {
     const mounts = [
       { kind: "data", folder: "init", seed: "init", target: "/docker-entrypoint-initdb.d" },
     ] as const
-    expect(serviceOf({ image: "postgis/postgis:17-3.5", mounts })).toMatchObject({
+    expect(
+      serviceOf({ image: "postgis/postgis:17-3.5", mounts }, { files: ["init/.gitkeep"] }),
+    ).toMatchObject({
       definition: { engine: "postgresql", volumes: [] },
       container: { mounts: [{ kind: "commit", path: "init" }] },
     })
+  })
+
+  it("keeps data that is declared below /etc", () => {
+    const mounts = [{ kind: "data", folder: "mounts/keys", seed: "keys", target: "/etc/vault" }] as const
+    expect(serviceOf({ image: "vault", mounts }, { ports: [8_200], files: ["keys/a"] })).toMatchObject({
+      definition: { volumes: ["/etc/vault"] },
+    })
+  })
+
+  it("refuses a declared data file, which it could not keep", () => {
+    const mounts = [
+      { kind: "data", folder: "mounts/a.db", seed: "a.db", target: "/a.db", isFile: true },
+    ] as const
+    expect(serviceOf({ image: "search", mounts }, { ports: [80], files: ["a.db"] })).toEqual({
+      problem: expect.stringContaining("mount its folder instead"),
+    })
+  })
+
+  it("has no init scripts if their folder is not committed", () => {
+    const mounts = [
+      { kind: "data", folder: "init", seed: "init", target: "/docker-entrypoint-initdb.d" },
+    ] as const
+    expect(serviceOf({ image: "postgres", mounts })).toHaveProperty("container.mounts", [])
   })
 
   it.for([

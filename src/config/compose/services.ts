@@ -9,6 +9,7 @@ import {
   type ServicePolicy,
   serviceEngines,
 } from "../../core/model/services.ts"
+import { isWithin } from "../../lib/file-trees.ts"
 import { imagePattern, serviceNamePattern, volumePattern } from "../../ports/service-schemas.ts"
 import { withRegistry } from "../services.ts"
 
@@ -26,7 +27,8 @@ type Facts = {
 type Problem = { readonly problem: string }
 
 export function composeService(written: ComposeContainer, facts: Facts): ServicePolicy | Problem {
-  const container = { ...written, mounts: written.mounts.map(withoutSeededSettings), dependsOn: [] }
+  const mounts = written.mounts.flatMap((mount) => withoutKeptInitScripts(mount, facts))
+  const container = { ...written, mounts, dependsOn: [] }
   const name = storageName(container.name)
   const image = imageOf(container, name, facts)
   if (typeof image !== "string") return image
@@ -66,12 +68,13 @@ function storageName(name: string): string {
   return `${plain}-${hash.toString(36).padStart(4, "0")}`
 }
 
-/** Init scripts and settings come from each commit, even if their mount is writable. */
-function withoutSeededSettings(mount: ComposeMount): ComposeMount {
-  if (mount.kind !== "data" || mount.seed === undefined) return mount
-  const { target, isReadOnly, isFile, seed } = mount
-  const isSettings = isFile || `${target}/`.startsWith(`${initFolder}/`) || target.includes("/etc/")
-  return isSettings ? { kind: "commit", target, path: seed, ...(isReadOnly && { isReadOnly }) } : mount
+/** Init scripts come from each commit, even while their folder has only a placeholder or is missing. */
+function withoutKeptInitScripts(mount: ComposeMount, { files }: Facts): readonly ComposeMount[] {
+  if (mount.kind !== "data" || mount.seed === undefined || !isWithin(mount.target, [initFolder]))
+    return [mount]
+  const { target, isReadOnly, seed } = mount
+  const isCommitted = files.some((file) => `${file}/`.startsWith(`${seed}/`))
+  return isCommitted ? [{ kind: "commit", target, path: seed, ...(isReadOnly && { isReadOnly }) }] : []
 }
 
 /** The image decides how the data is stored, so it depends on the commit alone. */

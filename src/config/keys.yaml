@@ -115,30 +115,30 @@ static.image:
 compose:
   about: Runs the containers of a Compose file, instead of `start`. It needs Docker on one server per region, and the built-in router.
   rollback: restored
-  loses: [folder, service]
+  loses: [folder, service, password]
   see: deploy/compose.md
   example: { services: { web: { role: instance, port: 80 } } }
 compose.files:
   about: The Compose files, of which later ones override earlier ones. They are read from each commit.
   rollback: restored
-  loses: [folder, service]
+  loses: [folder, service, password]
   see: reference/compose-keys.md
   otherwise: the one file that Compose would choose, without its override
   example: [compose.yml, compose.prod.yml]
 compose.services:
   about: The role of each service of those files. A role alone is short for `role`. A service without one stops the release, unless it has a profile.
   rollback: restored
-  loses: [folder, service]
+  loses: [folder, service, password]
   example: { web: { role: instance, port: 80 }, db: service }
 compose.services.NAME.role:
   about: An `instance` container is part of each instance, and a `worker` is a process type. A `service`, such as a database, runs once per region and outlives releases. With `none`, it runs only where `release` or `processes` names it.
   rollback: restored
-  loses: [folder, service]
+  loses: [folder, service, password]
   example: instance
 compose.services.NAME.port:
   about: The port at which the container receives requests. It replaces the routes of its labels. For a `service`, the port on which it listens.
   rollback: restored
-  loses: []
+  loses: [password]
   otherwise: only the routes of Traefik's labels or `VIRTUAL_HOST`
   example: 8080
 compose.services.NAME.tls:
@@ -168,13 +168,13 @@ compose.services.NAME.tls.key:
 compose.services.NAME.host:
   about: Only requests for these hosts go to the container. A star stands for any text. The region must list the host too.
   rollback: restored
-  loses: []
+  loses: [password]
   otherwise: any host
   example: "files.*"
 compose.services.NAME.path:
   about: Only requests whose path begins with this go to the container.
   rollback: restored
-  loses: []
+  loses: [password]
   otherwise: any path
   example: /api
 compose.services.NAME.strip:

@@ -8,6 +8,7 @@ import { compareAddresses, comparePasswords } from "./addresses.ts"
 import { type Declared, hasEntry, type LiveRegion, lossIn, type NewRelease, onlyOf } from "./comparison.ts"
 import { livePlaces, serversWithData } from "./data-places.ts"
 import { compareFolders } from "./folders.ts"
+import { compareProxies } from "./proxy.ts"
 import { compareServices } from "./services.ts"
 
 export type Comparison = {
@@ -27,7 +28,7 @@ export function compareDeclarations(regions: readonly LiveRegion[], next: NewRel
     const own = isRenamed && !live.isSettled ? lossOfRegion(live, next, region) : undefined
     losses.push(...(own ? [own] : []), ...compareAddresses(live, next, region))
     if (!region) continue
-    losses.push(...comparePasswords(live, next, region))
+    losses.push(...comparePasswords(live, next, region), ...compareProxies({ live, next, region }))
     if (own?.state === "accepted") continue
     const [folders, services] = [
       compareFolders({ live, next, region }),

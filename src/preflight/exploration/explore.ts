@@ -14,6 +14,7 @@ import { reportOf } from "../../core/exploration/report.ts"
 import type { Rect } from "../../core/exploration/screen.ts"
 import type { ExplorationReport, ExplorationSpec } from "../../core/model/exploration.ts"
 import type { ExplorerOptions } from "../../ports/explorer.ts"
+import { unlessStandInsFailed } from "./blame.ts"
 import { changedAreas, markedExcerpt, readPicture } from "./pictures.ts"
 import { Recordings } from "./recordings.ts"
 import { ReleaseBrowser, type ReleaseBrowserOptions } from "./release-browser.ts"
@@ -28,7 +29,12 @@ const maxScreenshotsBytes = 8_000_000
  * Takes the same steps on two releases, and reports what differs. A difference must show in two runs of each release,
  * and a finding in three. Throws with the reason if the releases cannot be explored.
  */
-export async function explore(
+export const explore = (
+  spec: ExplorationSpec,
+  options: ReleaseBrowserOptions & ExplorerOptions,
+): Promise<ExplorationReport> => unlessStandInsFailed(spec, exploreBoth(spec, options))
+
+async function exploreBoth(
   spec: ExplorationSpec,
   options: ReleaseBrowserOptions & ExplorerOptions,
 ): Promise<ExplorationReport> {

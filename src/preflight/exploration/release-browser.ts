@@ -69,6 +69,7 @@ export class ReleaseBrowser implements AsyncDisposable {
       isImage: lent.some(({ isImage }) => isImage),
       readable: lent.flatMap(({ readable }) => readable),
       signal,
+      lacksConfiguration: true,
       declared: servicesOf(release, artifactsIn),
       services: services.map((name) => ({ name })),
     })

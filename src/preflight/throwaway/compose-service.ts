@@ -4,6 +4,7 @@ import { existsSync } from "node:fs"
 import { chmod, mkdir, symlink, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
+import type { StandIn } from "../../core/model/compose/values.ts"
 import { initFolder } from "../../core/model/services.ts"
 import { engineOf } from "../../data/engines/index.ts"
 import { loginVariables } from "../../data/engines/official-image.ts"
@@ -38,6 +39,7 @@ type Surroundings = {
   readonly dir: string
   readonly engine: string
   readonly signal: AbortSignal
+  readonly standIn: StandIn
   /** Starts the network that the server shares with the bridge to its socket. */
   readonly startNetwork: (image: string, names: readonly string[]) => Promise<SharedNetwork>
 }
@@ -106,7 +108,7 @@ export async function startComposeService(
 async function prepare(
   service: PlacedService,
   files: string,
-  { dir, engine, signal }: Surroundings,
+  { dir, engine, signal, standIn }: Surroundings,
 ): Promise<Prepared> {
   const { definition, applied, software: known, release, container } = service
   if (applied && known?.kind === "image") {
@@ -115,12 +117,7 @@ async function prepare(
   }
   if (!release || !container)
     throw new Error("it has no storage on this server, and no release was given for it")
-  const settings = settingsFrom(
-    definition,
-    { container, env: release.env },
-    standInPassword,
-    () => standInPassword,
-  )
+  const settings = settingsFrom(definition, { container, env: release.env }, standInPassword, standIn)
   const software = await findComposeImage(
     { agentDir: dir, engine: async () => engine },
     { definition, settings, release, signal },

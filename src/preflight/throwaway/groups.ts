@@ -9,7 +9,7 @@ import type { GroupEngine } from "../../ports/group-engine.ts"
 import { type GroupParts, hostOf } from "../../providers/compute/index.ts"
 import { dockerEngine, groupEngine } from "../../providers/containers/index.ts"
 import { withOwnNode } from "../../providers/containers/own-node.ts"
-import { type PlacedService, standInPassword } from "./declared-services.ts"
+import type { PlacedService } from "./declared-services.ts"
 import { declaredSocket, type Route, sharedInside } from "./gateway.ts"
 import { engineRoutes } from "./routes.ts"
 import { serviceHost } from "./stand-ins.ts"
@@ -25,7 +25,7 @@ const startTimeoutMs = 60_000
 const standInHost = "immunity-stand-ins"
 
 export class GroupIsolation implements Isolation {
-  readonly standIn = (): string => standInPassword
+  readonly standIn: Isolation["standIn"]
   /** The loopback address of a stand-in would lead to the container itself. */
   readonly redirect = (value: string): string => value.replaceAll(serviceHost, standInHost)
   /** By instance: the socket of the gateway behind which it runs, and its port. */
@@ -36,7 +36,13 @@ export class GroupIsolation implements Isolation {
   readonly #containers: string[] = []
   #count = 0
 
-  constructor(place: Place, declared: readonly PlacedService[], hasStandIns: boolean) {
+  constructor(
+    place: Place,
+    declared: readonly PlacedService[],
+    hasStandIns: boolean,
+    standIn: Isolation["standIn"],
+  ) {
+    this.standIn = standIn
     this.#place = place
     this.#engine = groupEngine(place.engine, keyIn(place.dir))
     this.#gateways = gatewaysFor(declared, hasStandIns)

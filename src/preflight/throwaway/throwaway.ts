@@ -21,6 +21,7 @@ import type { Compute, Listener } from "../../ports/compute.ts"
 import type { ContainerSpec } from "../../ports/containers.ts"
 import type { BindMount, SharedNetwork } from "../../providers/containers/allowlist.ts"
 import { startComposeService } from "./compose-service.ts"
+import { standInsFor } from "./compose-stand-ins.ts"
 import {
   type DeclaredService,
   familyOf,
@@ -70,6 +71,8 @@ export type ThrowawayOptions = {
   readonly hidden?: readonly string[] | undefined
   /** Further folders that are visible read-only, even inside a hidden one. */
   readonly readable?: readonly string[] | undefined
+  /** Groups get stand-ins for their missing values. Otherwise those are empty, as in a region. */
+  readonly lacksConfiguration?: true | undefined
   /** Ends the download of an image. */
   readonly signal?: AbortSignal | undefined
 }
@@ -200,7 +203,8 @@ class Environment {
       )
     if (definition.compose) {
       const { signal = AbortSignal.timeout(6 * pullTimeoutMs) } = this.#options
-      return startComposeService(service, server, { ...this.#place, signal, startNetwork })
+      const standIn = standInsFor(this.#options.declared ?? [])
+      return startComposeService(service, server, { ...this.#place, signal, startNetwork, standIn })
     }
     const software = service.software ?? (await this.#findSoftware(service))
     if (definition.engine) {
@@ -326,6 +330,7 @@ class Environment {
       { ...this.#place, shared: this.#shared },
       declared,
       this.#options.services.length > 0,
+      this.#options.lacksConfiguration ? standInsFor(declared) : undefined,
     )
     this.#isolation = isolation
     const { compute } = await containerProviders({

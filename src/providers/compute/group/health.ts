@@ -4,6 +4,7 @@ import type { Clock } from "../../../ports/clock.ts"
 import type { Container } from "../../../ports/containers.ts"
 import type { HealthCommands } from "../docker/health-commands.ts"
 import { listenersOfContainer } from "../machine-inspection.ts"
+import { acceptsConnections } from "./accepts.ts"
 import type { Member } from "./records.ts"
 
 type Result = {
@@ -35,8 +36,9 @@ export class MemberHealth {
   problemOf(member: Member, container: Container, wasReady: boolean): string | undefined {
     const { name, check } = member
     const silence = listeningProblem(member, container)
-    if (!check) return silence
     const key = `${name} ${container.startedAt}`
+    if (!check)
+      return silence ?? (wasReady || !member.listens ? undefined : this.#acceptanceProblem(key, container))
     const result = this.#results.get(key) ?? {
       at: Number.NEGATIVE_INFINITY,
       hasPassed: wasReady,
@@ -64,6 +66,29 @@ export class MemberHealth {
         .finally(() => Object.assign(result, { at: this.#clock.mono(), running: undefined }))
     const isHealthy = result.hasPassed && result.failures < check.retries
     return isHealthy ? silence : (result.problem ?? "its health check has not finished")
+  }
+
+  /** Only during the start, because a busy server has waiting connections too. */
+  #acceptanceProblem(key: string, container: Container): string | undefined {
+    const { pid, innerHost } = container
+    const ports =
+      listenersOfContainer(container, [])?.flatMap(({ port, isLoopback }) => (isLoopback ? [] : port)) ?? []
+    if (pid === undefined || innerHost === undefined || ports.length === 0) return undefined
+    const result = this.#results.get(key) ?? {
+      at: Number.NEGATIVE_INFINITY,
+      hasPassed: false,
+      failures: 0,
+      problem: undefined,
+    }
+    this.#results.set(key, result)
+    if (result.hasPassed) return undefined
+    if (!result.running && this.#clock.mono() - result.at >= retryInterval.starting)
+      result.running = Promise.all(ports.map((port) => acceptsConnections(pid, innerHost, port))).then(
+        (all) => {
+          Object.assign(result, { hasPassed: all.some(Boolean), at: this.#clock.mono(), running: undefined })
+        },
+      )
+    return "it listens, but has not taken a connection yet"
   }
 }
 

@@ -50,6 +50,7 @@ writeFileSync(
 const pipeline = (port: number | undefined): string =>
   `${readFileSync(join(product, "immunity.yaml"), "utf8")}explore: true\n`
     .replace("app: market", "app: papi")
+    .replace(/^notify:.*\n/m, "")
     .replace("host: market.example.com", `listen: ${port}`)
     .replace("release:", `run: { env: ${JSON.stringify(values)} }\nrelease:`)
 const cluster = await Cluster.open(2, ([port]) => pipeline(port), {

@@ -18,5 +18,10 @@ it.skipIf(process.platform !== "linux")(
 
     server.kill("SIGCONT")
     await expect.poll(accepts).toBe(true)
+
+    server.kill("SIGSTOP")
+    const last = accepts()
+    server.kill("SIGKILL")
+    expect(await last).toBe(false)
   },
 )

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs"
 import { listOf } from "../../../core/model/format-numbers.ts"
 import type { Clock } from "../../../ports/clock.ts"
+import type { Listener } from "../../../ports/compute.ts"
 import type { Container } from "../../../ports/containers.ts"
 import type { HealthCommands } from "../docker/health-commands.ts"
 import { listenersOfContainer } from "../machine-inspection.ts"
@@ -23,6 +24,8 @@ export class MemberHealth {
   readonly #commands: HealthCommands
   readonly #clock: Clock
   readonly #results = new Map<string, Result>()
+  /** They are hidden from an agent that runs in a container itself. */
+  #seesSockets = false
 
   constructor(commands: HealthCommands, clock: Clock) {
     this.#commands = commands
@@ -34,11 +37,14 @@ export class MemberHealth {
    * one delays nothing. `wasReady`: an earlier agent has seen it pass.
    */
   problemOf(member: Member, container: Container, wasReady: boolean): string | undefined {
-    const { name, check } = member
-    const silence = listeningProblem(member, container)
+    const { name, check, listens } = member
     const key = `${name} ${container.startedAt}`
-    if (!check)
-      return silence ?? (wasReady || !member.listens ? undefined : this.#acceptanceProblem(key, container))
+    const listeners = listens && listenersOfContainer(container, [])
+    if (listeners) this.#seesSockets = true
+    // The engine reports an exit late, and a container that is gone must not pass for one that cannot be seen.
+    else if (listens && this.#seesSockets) return "its process has ended"
+    const silence = listens && listeners && listeningProblem(listens, listeners, container)
+    if (!check) return silence ?? (wasReady ? undefined : this.#acceptanceProblem(key, container, listeners))
     const result = this.#results.get(key) ?? {
       at: Number.NEGATIVE_INFINITY,
       hasPassed: wasReady,
@@ -69,10 +75,12 @@ export class MemberHealth {
   }
 
   /** Only during the start, because a busy server has waiting connections too. */
-  #acceptanceProblem(key: string, container: Container): string | undefined {
-    const { pid, innerHost } = container
-    const ports =
-      listenersOfContainer(container, [])?.flatMap(({ port, isLoopback }) => (isLoopback ? [] : port)) ?? []
+  #acceptanceProblem(
+    key: string,
+    { pid, innerHost }: Container,
+    listeners: readonly Listener[] = [],
+  ): string | undefined {
+    const ports = listeners.flatMap(({ port, isLoopback }) => (isLoopback ? [] : port))
     if (pid === undefined || innerHost === undefined || ports.length === 0) return undefined
     const result = this.#results.get(key) ?? {
       at: Number.NEGATIVE_INFINITY,
@@ -92,10 +100,11 @@ export class MemberHealth {
   }
 }
 
-/** Undefined too where the container's sockets cannot be seen. */
-function listeningProblem({ listens }: Member, container: Container): string | undefined {
-  const listeners = listens && listenersOfContainer(container, [])
-  if (!listens || !listeners) return undefined
+function listeningProblem(
+  listens: readonly number[],
+  listeners: readonly Listener[],
+  container: Container,
+): string | undefined {
   const open = listeners.filter(({ isLoopback }) => !isLoopback).map(({ port }) => port)
   const closed = listens.find((port) => !open.includes(port))
   if (listens.length > 0 ? closed === undefined : open.length > 0 || hasUnixListener(container))

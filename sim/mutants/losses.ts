@@ -20,7 +20,7 @@ export const lossMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/losses/losses.ts", {
     "losses: passwords are not compared": [
-      "losses.push(...comparePasswords(live, next, region))",
+      "...comparePasswords(live, next, region), ",
       "",
       inMoves('"hasPassword":true', '"hasPassword":false'),
     ],

@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process"
+import { type ChildProcess, spawn } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { setTimeout } from "node:timers/promises"
@@ -29,22 +29,20 @@ describe.skipIf(!engine)("SIGKILL during the release of a group", () => {
     )
     const [program = "", ...args] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").slice(0, -1)
     process.kill(pid, "SIGKILL")
-    await until(
-      "the end of Docker",
-      async () =>
-        !processesOf(dirname(engine?.socket ?? "")).some(({ name }) =>
-          / dockerd | containerd --config/.test(name),
-        ) || undefined,
-      slowMinute,
-    )
-    spawn(
-      program,
-      args.filter((one) => one !== "--live-restore"),
-      { stdio: "ignore" },
-    ).unref()
+    // Like systemd, it starts the daemon again until the previous one has made way.
+    let daemon: ChildProcess | undefined
     await until(
       "Docker",
-      async () => engine?.containers.version(AbortSignal.timeout(5_000)).catch(() => undefined),
+      async () => {
+        if (!daemon || daemon.exitCode !== null)
+          daemon = spawn(
+            program,
+            args.filter((one) => one !== "--live-restore"),
+            { stdio: "ignore" },
+          )
+        daemon.unref()
+        return engine?.containers.version(AbortSignal.timeout(5_000)).catch(() => undefined)
+      },
       2 * slowMinute,
     )
   }

@@ -1,9 +1,9 @@
 import { once } from "node:events"
+import { existsSync } from "node:fs"
 import { request } from "node:http"
 import { text as textOf } from "node:stream/consumers"
 import { afterAll, describe, expect, it } from "vitest"
 import { slowMinute } from "../../src/testing/wait.ts"
-import { noBrowser } from "../support/browser.ts"
 import { openSite } from "./site.ts"
 import { dockerWithStandIns } from "./stand-ins.ts"
 
@@ -81,7 +81,7 @@ server {
       .toContain("compose.services.files: { data: [/app/uploads] }")
   })
 
-  it.skipIf(noBrowser)(
+  it.skipIf(!existsSync("/usr/bin/chromium"))(
     "is explored as a whole, and its migration at the start is tried on a copy",
     { timeout: 20 * slowMinute },
     async () => {

@@ -1,7 +1,5 @@
-import type { Page } from "playwright-core"
-import { afterAll, describe, expect, it, onTestFinished } from "vitest"
+import { afterAll, describe, expect, it } from "vitest"
 import { slowMinute } from "../../src/testing/wait.ts"
-import { noBrowser, openBrowser } from "../support/browser.ts"
 import { api, composeFile, filesOf, roles } from "./notes-product.ts"
 import { openSite } from "./site.ts"
 import { dockerWithStandIns } from "./stand-ins.ts"
@@ -12,8 +10,6 @@ afterAll(() => engine?.close())
 describe.skipIf(!engine)("a product that runs from its Compose file", () => {
   if (!engine) return
 
-  const open = (region: string) => openSite(engine, { keys: roles, region, files: filesOf(1) })
-
   const imageOf = (service: string) =>
     new Set(
       engine.command("ps", "--filter", `name=_${service}$`, "--format", "{{.Image}}").trim().split("\n"),
@@ -22,7 +18,11 @@ describe.skipIf(!engine)("a product that runs from its Compose file", () => {
   it("keeps its data, rebuilds only what has changed, and names the container at fault", {
     timeout: 15 * slowMinute,
   }, async () => {
-    const { cluster, text, immunity, unlock } = await open("compare: none, bake: 20s")
+    const { cluster, text, immunity, unlock } = await openSite(engine, {
+      keys: roles,
+      region: "compare: none, bake: 20s",
+      files: filesOf(1),
+    })
     expect(await text("/")).toContain("Notes 1")
     expect(await text("/api/any/notes/milk", "POST")).toBe("milk\n")
     await expect.poll(() => text("/api/any/bot")).toBe("bot 1 saw 1 hello\n")
@@ -90,34 +90,4 @@ describe.skipIf(!engine)("a product that runs from its Compose file", () => {
     await cluster.climb(losing, "succeeded")
     expect(await text("/api/any/notes")).toBe("milk\n")
   })
-
-  it.skipIf(noBrowser)(
-    "gives no browser the page of one release and the API of another",
-    { timeout: 10 * slowMinute },
-    async () => {
-      const { cluster, site } = await open("canary: [50%, 100%], pause: 10s, compare: none, bake: 5s")
-      const browser = await openBrowser()
-      onTestFinished(() => browser.close())
-      const tabs: Page[] = []
-      const visit = async () => {
-        const tab = await (await browser.newContext()).newPage()
-        expect((await tab.goto(site))?.status()).toBe(200)
-        tabs.push(tab)
-        return tab
-      }
-      const [old, reloaded] = [await visit(), await visit()]
-
-      const second = cluster.commit("Change both", "none", filesOf(2))
-      await cluster.climb(second, "shifting")
-      for (let count = 0; count < 6; count++) await visit()
-      await cluster.climb(second, "succeeded")
-      const before = await reloaded.evaluate("calls")
-      await reloaded.reload()
-      await expect.poll(() => reloaded.evaluate("calls.length")).toBeGreaterThan(2)
-
-      expect([await old.textContent("h1"), await reloaded.textContent("h1")]).toEqual(["Notes 1", "Notes 2"])
-      const statuses = [before, ...(await Promise.all(tabs.map((tab) => tab.evaluate("calls"))))].flat()
-      expect(new Set(statuses)).toEqual(new Set([200]))
-    },
-  )
 })

@@ -1,5 +1,6 @@
 import { mkdtempSync } from "node:fs"
 import { expect, onTestFinished } from "vitest"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { Cluster } from "../support/cluster.ts"
 import type { RealEngine } from "../support/engine.ts"
 import { commandLineOf } from "../support/for-tests.ts"
@@ -13,7 +14,7 @@ type Product = {
   readonly values?: readonly string[]
 }
 
-/** Deploys a product on a new server. When the test ends, nothing of its groups may be left in the engine. */
+/** Deploys a product on a new server. After its removal at the end of the test, nothing of its groups may be left in the engine. */
 export async function openSite(engine: RealEngine, { keys, region, files, values }: Product) {
   const pipeline = (port?: number) =>
     `version: 1\napp: papi\n${keys}\nrun: { drain: 2s }\nregions:\n  - { name: production, listen: ${port}, ${region} }\n`
@@ -21,11 +22,16 @@ export async function openSite(engine: RealEngine, { keys, region, files, values
     args: ["--engine", engine.socket],
     app: mkdtempSync(`${engine.folder()}/empty-`),
   })
-  onTestFinished(async () => {
-    await cluster.close()
-    expect(groupsIn(engine)).toEqual([])
-  })
   const immunity = commandLineOf(cluster)
+  onTestFinished(async () => {
+    await using _ = { [Symbol.asyncDispose]: async () => void (await cluster.close()) }
+    expect(await immunity("app", "remove", "papi", "--reason", "x", "--yes")).toMatchObject({ code: 0 })
+    await until(
+      "the removal of all groups",
+      async () => groupsIn(engine).length === 0 || undefined,
+      3 * slowMinute,
+    )
+  }, 6 * slowMinute)
   cluster.serve()
   if (values) {
     cluster.commit("Begin [skip deploy]", "none", { "immunity.yaml": "" })

@@ -59,18 +59,17 @@ describe.skipIf(!canBoot)("on an empty Debian", () => {
     await server.follow(status)
   })
 
+  // A second rollback within ten minutes would make every analysis on the server take twice as long.
   it("a release that fails only with its users' input is rolled back, and the chat is notified", async () => {
-    await onBoth(async (site) => {
-      site.inClone(`sed -i 's/get("item")]/&.map(decodeURIComponent)/' server.js
-        git commit -am "Decode the item" && git push`)
-      const bad = site.inClone("git rev-parse --short=7 HEAD")
-      await site.withVisitors(() => site.statusHas(/Locked/), "item=100%25+tea")
-      await expect.poll(() => server.network.messages.join("\n")).toContain(bad)
-      const [revert = "", release = ""] = linesOf(unlock)
-      site.inClone(revert)
-      await server.follow({ commands: release.replace("shop", site.name), printed: [] }, [["Confirm", "y"]])
-      expect(await site.withVisitors(() => site.headIsLive())).toEqual(new Set([200]))
-    })
+    market.inClone(`sed -i 's/get("item")]/&.map(decodeURIComponent)/' server.js
+      git commit -am "Decode the item" && git push`)
+    const bad = market.inClone("git rev-parse --short=7 HEAD")
+    await market.withVisitors(() => market.statusHas(/Locked/), "item=100%25+tea")
+    await expect.poll(() => server.network.messages.join("\n")).toContain(bad)
+    const [revert = "", release = ""] = linesOf(unlock)
+    market.inClone(revert)
+    await server.follow({ commands: release.replace("shop", market.name), printed: [] }, [["Confirm", "y"]])
+    expect(await market.withVisitors(() => market.headIsLive())).toEqual(new Set([200]))
   })
 
   it("a new server recovers from the key alone, and deploys the next push", async () => {

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { setTimeout } from "node:timers/promises"
-import { afterAll, describe, expect, it } from "vitest"
+import { afterAll, describe, expect, it, onTestFinished } from "vitest"
 import { slowMinute, until } from "../../src/testing/wait.ts"
 import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { phaseOf } from "../support/control-plane.ts"
@@ -57,9 +57,10 @@ describe.skipIf(!engine)("SIGKILL during the release of a group", () => {
         files: filesOf(1),
       })
       const acknowledged: string[] = []
-      let isWriting = true
+      const writing = new AbortController()
+      onTestFinished(() => writing.abort())
       const writer = (async () => {
-        for (let count = 0; isWriting; count++) {
+        for (let count = 0; !writing.signal.aborted; count++) {
           const init = { method: "POST", signal: AbortSignal.timeout(5_000) }
           const response = await fetch(`${site}/api/any/notes/n${count}`, init).catch(() => undefined)
           if (response?.ok) acknowledged.push(`n${count}`)
@@ -116,7 +117,7 @@ describe.skipIf(!engine)("SIGKILL during the release of a group", () => {
         await expect.poll(() => text("/api/version"), { timeout: slowMinute }).toMatch(/^\d hello$/)
       }
 
-      isWriting = false
+      writing.abort()
       await writer
       const stored = (await text("/api/any/notes")).split("\n")
       expect(acknowledged.length).toBeGreaterThan(50)

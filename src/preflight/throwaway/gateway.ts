@@ -86,16 +86,18 @@ export async function runGateway(
 }
 
 /** The kernel's count of attempts in this network to reach another machine, a name server or a closed port. */
-function failedConnections(): number {
-  const lines = readFileSync("/proc/net/snmp", "utf8").split("\n")
-  const counts = Object.entries({ "Ip:": "OutNoRoutes", "Tcp:": "AttemptFails", "Udp:": "NoPorts" }).map(
-    ([protocol, name]) => {
-      const [names = [], values = []] = lines
-        .filter((line) => line.startsWith(protocol))
-        .map((line) => line.split(" "))
-      return Number(values[names.indexOf(name)] ?? 0)
-    },
-  )
+const failedConnections = (): number =>
+  sumOfCounters("/proc/net/snmp", { "Ip:": "OutNoRoutes", "Tcp:": "AttemptFails", "Udp:": "NoPorts" })
+
+/** `counters`: the name of one counter for each protocol in a network's `snmp` file. */
+export function sumOfCounters(file: string, counters: Readonly<Record<string, string>>): number {
+  const lines = readFileSync(file, "utf8").split("\n")
+  const counts = Object.entries(counters).map(([protocol, name]) => {
+    const [names = [], values = []] = lines
+      .filter((line) => line.startsWith(protocol))
+      .map((line) => line.split(" "))
+    return Number(values[names.indexOf(name)] ?? 0)
+  })
   return counts.reduce((sum, count) => sum + count)
 }
 

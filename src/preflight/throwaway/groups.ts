@@ -1,6 +1,6 @@
 // Connects the groups of a throwaway environment. Each has a network without a way out, in which gateways have the
 // names of the services.
-import { existsSync, readFileSync } from "node:fs"
+import { existsSync } from "node:fs"
 import { extname, join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { namesOf } from "../../core/model/services.ts"
@@ -10,7 +10,7 @@ import { type GroupParts, hostOf } from "../../providers/compute/index.ts"
 import { dockerEngine, groupEngine } from "../../providers/containers/index.ts"
 import { withOwnNode } from "../../providers/containers/own-node.ts"
 import type { PlacedService } from "./declared-services.ts"
-import { declaredSocket, type Route, sharedInside } from "./gateway.ts"
+import { declaredSocket, type Route, sharedInside, sumOfCounters } from "./gateway.ts"
 import { engineRoutes } from "./routes.ts"
 import { serviceHost } from "./stand-ins.ts"
 import { ThrowawayUnavailable } from "./unavailable.ts"
@@ -144,15 +144,5 @@ function gatewaysFor(declared: readonly PlacedService[], hasStandIns: boolean): 
 }
 
 /** A packet to another machine finds no route, or no gateway. */
-function unroutedIn(file: string): number {
-  const lines = existsSync(file) ? readFileSync(file, "utf8").split("\n") : []
-  const counts = Object.entries({ "Ip:": "OutNoRoutes", "Icmp:": "InDestUnreachs" }).map(
-    ([protocol, name]) => {
-      const [names = [], values = []] = lines
-        .filter((line) => line.startsWith(protocol))
-        .map((line) => line.split(" "))
-      return Number(values[names.indexOf(name)] ?? 0)
-    },
-  )
-  return counts.reduce((sum, count) => sum + count)
-}
+const unroutedIn = (file: string): number =>
+  existsSync(file) ? sumOfCounters(file, { "Ip:": "OutNoRoutes", "Icmp:": "InDestUnreachs" }) : 0

@@ -143,6 +143,7 @@ const unpinnable = {
       (key) => `run.${key}`,
     ),
     "start",
+    "compose",
     "static",
     "processes",
     "timeouts",

@@ -2,11 +2,10 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { vi } from "vitest"
 import { buildImage } from "../../src/providers/containers/build.ts"
 import { callEngine } from "../../src/providers/containers/wire.ts"
 import { buildBaseImage } from "../../src/tools/containers/base-image.ts"
-import { type RealEngine, realEngine } from "../support/engine.ts"
+import { type RealEngine, realDocker } from "../support/engine.ts"
 
 const nginx = "/usr/sbin/nginx"
 const tools = "sh env cat cp mkdir sleep touch rm ls id".split(" ").map((name) => `/usr/bin/${name}`)
@@ -51,8 +50,7 @@ export async function standInServers(socket: string): Promise<void> {
 /** Undefined, with a message, on a machine without Docker or nginx. */
 export async function dockerWithStandIns(): Promise<RealEngine | undefined> {
   if (!existsSync(nginx)) return void process.stderr.write("SKIPPED, nginx is not installed\n")
-  vi.stubEnv("IMMUNITY_OWN_ENGINE", "docker")
-  const engine = await realEngine()
+  const engine = await realDocker()
   if (engine) await standInServers(engine.socket)
   return engine
 }

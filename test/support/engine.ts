@@ -138,6 +138,12 @@ export async function realEngine(
   }
 }
 
+/** For a test file whose subject runs only on Docker, whichever engine the other files use. */
+export function realDocker(): Promise<RealEngine | undefined> {
+  process.env.IMMUNITY_OWN_ENGINE = "docker"
+  return realEngine()
+}
+
 /** A second, empty engine with its own storage, as on another server. `before`: see `startEngine`. */
 export async function anotherEngine(before?: readonly string[]) {
   const dir = engineFolder()

@@ -1,8 +1,8 @@
 // Stand-ins for the official images of databases, assembled from this machine's programs. They have the users, volumes
 // and variables of the originals, and their entrypoints take the same steps.
-import { globSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs"
+import { globSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { dirname, join } from "node:path"
+import { dirname, join, resolve } from "node:path"
 import { splitImage } from "../../src/core/model/services.ts"
 import { buildImage } from "../../src/providers/containers/build.ts"
 import { callEngine } from "../../src/providers/containers/wire.ts"
@@ -130,27 +130,26 @@ ${fromFiles("MONGO_INITDB_ROOT_USERNAME", "MONGO_INITDB_ROOT_PASSWORD")}
 [ -z "$MONGO_INITDB_ROOT_USERNAME" ] || set -- "$@" --auth
 if [ ! -e /data/db/WiredTiger ]; then
   mongod --bind_ip 127.0.0.1 --port 27017 & server=$!
-  until mongosh --quiet --eval 1 >/dev/null 2>&1; do kill -0 $server; sleep 0.2; done
-  [ -z "$MONGO_INITDB_ROOT_USERNAME" ] || mongosh --quiet admin --eval \\
-    'db.createUser({ user: process.env.MONGO_INITDB_ROOT_USERNAME, pwd: process.env.MONGO_INITDB_ROOT_PASSWORD, roles: ["root"] })'
-  ${initScripts("js", 'mongosh --quiet $MONGO_INITDB_DATABASE "$script"')}
+  until mongo --quiet --eval 1 >/dev/null 2>&1; do kill -0 $server; sleep 0.2; done
+  [ -z "$MONGO_INITDB_ROOT_USERNAME" ] || mongo --quiet admin --eval \\
+    'db.createUser({ user: _getEnv("MONGO_INITDB_ROOT_USERNAME"), pwd: _getEnv("MONGO_INITDB_ROOT_PASSWORD"), roles: ["root"] })'
+  ${initScripts("js", 'mongo --quiet $MONGO_INITDB_DATABASE "$script"')}
   kill $server; wait $server
 fi
 exec "$@" --bind_ip_all`
 
-/** `programs`: the paths of mongod, mongodump, mongorestore and mongosh. `folders`: further files that they need. */
-export const standInMongodb = (
-  socket: string,
-  name: string,
-  programs: readonly string[],
-  folders: readonly string[] = [],
-): Promise<string> =>
+/** `scripts/setup.sh tests` installs version 5, the last one that comes with a shell. */
+export const mongodbPrograms = ["mongod", "mongodump", "mongorestore", "mongo"].map((name) =>
+  resolve("node_modules/.cache/mongodb-5/bin", name),
+)
+
+export const standInMongodb = (socket: string, name: string): Promise<string> =>
   standIn(socket, name, {
-    programs: [...programs.map((path) => realpathSync(path)), ...folders],
+    programs: mongodbPrograms,
     user: "mongodb",
     folders: ["/data/db", "/data/configdb"],
     entrypoint: mongodbEntrypoint,
-    lines: `RUN ${programs.map((path) => `ln -sf ${realpathSync(path)} /usr/local/bin/${path.split("/").at(-1)}`).join(" && ")}
+    lines: `RUN ln -sf ${mongodbPrograms.join(" ")} /usr/local/bin/
 ENV PATH=/usr/local/bin:/usr/bin HOME=/data/db\nVOLUME /data/db /data/configdb\nEXPOSE 27017\nCMD ["mongod"]`,
   })
 

@@ -1,19 +1,18 @@
-import { existsSync, realpathSync } from "node:fs"
-import { join } from "node:path"
+import { existsSync } from "node:fs"
 import { afterAll, describe, expect, it } from "vitest"
-import { realEngine } from "../../../../test/support/engine.ts"
-import { standInMariadb, standInMongodb, standInRedis } from "../../../../test/support/stand-in-databases.ts"
+import { realDocker } from "../../../../test/support/engine.ts"
+import {
+  mongodbPrograms,
+  standInMariadb,
+  standInMongodb,
+  standInRedis,
+} from "../../../../test/support/stand-in-databases.ts"
+import { until } from "../../../testing/wait.ts"
 import { composeServiceOn, type Release } from "./compose.fixture.ts"
 
-const engine = await realEngine()
+const engine = await realDocker()
 afterAll(() => engine?.close())
 
-const onPath = (name: string) =>
-  (process.env.PATH ?? "")
-    .split(":")
-    .map((folder) => join(folder, name))
-    .find(existsSync)
-const mongodb = ["mongod", "mongodump", "mongorestore", "mongosh"].flatMap((name) => onPath(name) ?? [])
 const initScripts = [{ kind: "commit", path: "init", target: "/docker-entrypoint-initdb.d" }] as const
 
 describe.skipIf(!engine)("other services of a Compose file", { timeout: 600_000 }, () => {
@@ -53,7 +52,7 @@ CREATE USER reader IDENTIFIED BY 'of-reader'; GRANT SELECT ON shop.* TO reader; 
     },
   )
 
-  it.skipIf(!onPath("redis-server"))(
+  it.skipIf(!existsSync("/usr/bin/redis-server"))(
     "recovers Redis, and refuses a setting with which it would start empty",
     async () => {
       const image = "redis:7"
@@ -82,13 +81,11 @@ CREATE USER reader IDENTIFIED BY 'of-reader'; GRANT SELECT ON shop.* TO reader; 
     },
   )
 
-  it.skipIf(mongodb.length < 4)(
+  it.skipIf(!mongodbPrograms.every(existsSync))(
     "recovers MongoDB, alone and as a replica set that its health check initiates",
     async () => {
-      const image = "mongo:8"
-      // The npm package of mongosh needs its neighbours.
-      const modules = /^.*?\/node_modules(?=\/)/.exec(realpathSync(mongodb[3] ?? ""))?.[0]
-      await standInMongodb(engine.socket, image, mongodb, modules ? [modules] : [])
+      const image = "mongo:5"
+      await standInMongodb(engine.socket, image)
       const release: Release = {
         container: { image, mounts: initScripts },
         env: {
@@ -103,27 +100,28 @@ CREATE USER reader IDENTIFIED BY 'of-reader'; GRANT SELECT ON shop.* TO reader; 
       }
       const db = await composeServiceOn(engine, release)
       const run = (url: string, code: string) =>
-        db.fromNetwork(image, `mongosh --quiet '${url}' --eval '${code}'`)
+        db.fromNetwork(image, `mongo --quiet '${url}' --eval '${code}'`)
       await db.ready()
       await run("mongodb://web:web@db/shop", "db.notes.insertOne({})")
       await db.restartAs({ ...release, env: { ...release.env, MONGO_INITDB_ROOT_PASSWORD: "it's" } })
       await db.ready()
       expect(await db.recover()).toBe("dump")
       for (const url of ["mongodb://web:web@db/shop", "mongodb://root:it%27s@db/shop?authSource=admin"])
-        expect(await run(url, "db.notes.countDocuments()")).toBe("2")
-      expect(db.console('db.getSiblingDB("shop").notes.countDocuments() * 111').stdout).toContain("222")
+        expect(await run(url, "db.notes.countDocuments({})")).toBe("2")
+      expect(db.console('db.getSiblingDB("shop").notes.countDocuments({}) * 111').stdout).toContain("222")
       await db.services().stopAll()
 
-      const test = `mongosh --quiet --eval "try { rs.status() } catch { rs.initiate({ _id: 'rs', members: [{ _id: 0, host: 'db:27017' }] }) }"`
+      const test = `mongo --quiet --eval "rs.status().ok || rs.initiate({ _id: 'rs', members: [{ _id: 0, host: 'db:27017' }] })"`
       const set = await composeServiceOn(engine, {
         container: { image, command: "--replSet rs", health: { test } },
       })
       const inSet = (code: string) =>
-        set.fromNetwork(image, `mongosh --quiet 'mongodb://db/shop?replicaSet=rs' --eval '${code}'`)
+        set.fromNetwork(image, `mongo --quiet 'mongodb://db/shop?replicaSet=rs' --eval '${code}' | tail -n 1`)
       await set.ready()
-      await inSet("db.notes.insertOne({})")
-      await set.recover()
-      expect(await inSet("db.notes.countDocuments()")).toBe("1")
+      await until("the election", async () => (await inSet("db.isMaster().ismaster")) === "true")
+      expect(await inSet("db.notes.insertOne({}).acknowledged")).toBe("true")
+      expect(await set.recover()).toBe("dump")
+      expect(await inSet("db.notes.countDocuments({})")).toBe("1")
     },
   )
 

@@ -49,7 +49,7 @@ type Prepared = {
   readonly container: Omit<AppliedContainer, "release" | "filesId" | "committed">
 }
 
-/** It is ready once the bridge reaches it, which an entrypoint's temporary server does not allow. */
+/** It can be ready only once the bridge reaches it, which an entrypoint's temporary server does not allow. */
 export async function startComposeService(
   service: PlacedService,
   server: Server,
@@ -95,6 +95,13 @@ export async function startComposeService(
   return {
     ...server,
     lastOutput: () => sidecars.lastOutput(id),
+    ...(image && {
+      responds: () =>
+        run(["sh", "-c", image.scripts.probe], variables).then(
+          () => true,
+          () => false,
+        ),
+    }),
     // The check of a database may initiate its replica set.
     ...(image &&
       healthCommand.length > 0 && {

@@ -24,7 +24,9 @@ export type Server = {
   readonly title: string
   /** Its output if it has ended, for a server that runs no script. */
   readonly lastOutput?: () => Promise<string | undefined>
-  /** Such a server may also need a last step once it accepts connections, and runs queries in its own way. */
+  /** Whether it responds to queries. PostgreSQL and Redis accept connections before they do. */
+  readonly responds?: () => Promise<boolean>
+  /** Such a server may also need a last step once it responds, and runs queries in its own way. */
   readonly finishStart?: () => Promise<void>
   readonly query?: (sql: string) => Promise<string>
 }
@@ -111,20 +113,23 @@ export async function queryService(server: Server, sql: string): Promise<string>
   await writeFile(file("next"), sql)
   await chmod(file("next"), 0o644)
   await rename(file("next"), file("query"))
-  await awaitFile(server, "result")
+  await awaitServer(server, () => existsSync(file("result")))
   const rows = await readFile(file("result"), "utf8")
   await rm(file("result"))
   return rows
 }
 
-/** Resolves once it accepts connections. */
-export const awaitService = (server: Server): Promise<void> =>
-  awaitFile(server, "ready").then(server.finishStart)
+/** Resolves once applications can use it. */
+export async function awaitService(server: Server): Promise<void> {
+  const { folder, responds = () => true, finishStart } = server
+  await awaitServer(server, () => existsSync(join(folder, "ready")) && responds())
+  await finishStart?.()
+}
 
-async function awaitFile(server: Server, awaited: string): Promise<void> {
+async function awaitServer(server: Server, isDone: () => boolean | Promise<boolean>): Promise<void> {
   const file = (base: string): string => join(server.folder, base)
   const deadline = performance.now() + timeoutMs
-  while (!existsSync(file(awaited))) {
+  while (!(await isDone())) {
     const output = await server.lastOutput?.()
     if (output !== undefined || existsSync(file("ended")) || performance.now() > deadline) {
       const log = output ?? (await readFile(file("log"), "utf8").catch(() => ""))

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
-import { realEngine } from "../../../../test/support/engine.ts"
+import { realDocker } from "../../../../test/support/engine.ts"
 import { postgresMajor, standInPostgres } from "../../../../test/support/stand-in-databases.ts"
 import type { InstanceSpec } from "../../../core/state/effects.ts"
 import { throwawayFolder } from "../../../preflight/throwaway/folder.ts"
@@ -10,7 +10,7 @@ import { testFolder } from "../../../testing/folders.ts"
 import { findStores, type StoreContext } from "../../find-databases.ts"
 import { composeServiceOn, policyOf, type Release, released } from "./compose.fixture.ts"
 
-const engine = postgresMajor ? await realEngine() : undefined
+const engine = postgresMajor ? await realDocker() : undefined
 afterAll(() => engine?.close())
 
 /** The application signs in with a role of its own, which owns its table. */
@@ -155,6 +155,20 @@ describe.skipIf(!engine)("PostgreSQL from a Compose file", { timeout: 600_000 },
     })
     await db.recover(() => engine.command("rmi", "--force", first.built.id))
     expect(await db.fromNetwork(client, psql("postgres:built", notes, "postgres"))).toBe("seed,new")
+  })
+
+  it("is not ready in a throwaway environment while it only accepts connections", async () => {
+    const refuse = `net.createServer((socket) => socket.destroy()).listen(5432); setTimeout(process.exit, 5000)`
+    const entrypoint = ["sh", "-c", `node -e '${refuse}'; exec docker-entrypoint.sh postgres`]
+    const slow = { container: { image: "postgres", entrypoint }, env: { POSTGRES_PASSWORD: "slow" } }
+    const artifactsIn = testFolder()
+    const digest = (await released(artifactsIn, slow)).source?.digest ?? "sha256:"
+    await using folder = throwawayFolder(testFolder())
+    await using environment = await openThrowaway({
+      ...{ services: [], isImage: true, engine: engine.socket, dir: folder.dir },
+      declared: [{ ...policyOf(slow), release: { digest, artifactsIn, env: {} } }],
+    })
+    expect(await environment.query("postgresql", "SELECT 1")).toBe("1\n")
   })
 
   it("is copied for a trial, restored from a snapshot, and started for an exploration and a test restore", async () => {

@@ -1,5 +1,5 @@
+import type { BuiltImage } from "../core/model/built-image.ts"
 import type { ComposeImage } from "../core/model/compose/model.ts"
-import type { ImageFolders } from "../core/model/data-folder.ts"
 import type { CommitId, Digest } from "../core/model/ids.ts"
 import type { Origin } from "../core/model/origin.ts"
 import type { Duration } from "../core/model/time.ts"
@@ -59,7 +59,7 @@ export type BuildSpec = BuildVariables & {
 }
 
 export type Built =
-  | { readonly kind: "built"; readonly digest: Digest; readonly bytes: number; readonly image?: ImageFolders }
+  | { readonly kind: "built"; readonly digest: Digest; readonly bytes: number; readonly image?: BuiltImage }
   | { readonly kind: "failed"; readonly because: string }
 
 /** Builds an immutable artifact from a source tree, in a sandbox. */

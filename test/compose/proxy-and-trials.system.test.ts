@@ -119,7 +119,7 @@ ${serve(`if (request.method === "POST") db.exec("INSERT INTO entries (note) VALU
       expect(await text("/api/notes", "POST")).toBe('["milk"]')
 
       cluster.commit("Break the API", "none", { "api/server.js": api("", "missing()") })
-      expect(await outcomeOf(2)).toMatch(/api\/notes.* 500|500 .*api\/notes/)
+      expect(await outcomeOf(2)).toMatch(/(api\/notes.* 500|500 .*api\/notes).* only api has a new image/)
       await unlock()
 
       cluster.commit("Tidy the notes", "none", { "api/server.js": api("UPDATE entries SET note = ''") })

@@ -1,6 +1,7 @@
+import type { BuiltImage } from "../model/built-image.ts"
 import type { CheckReport } from "../model/commit-checks.ts"
 import type { ConfigChange, Configuration, RoutePassword } from "../model/configuration.ts"
-import type { FolderFacts, ImageFolders, StoredNames } from "../model/data-folder.ts"
+import type { FolderFacts, StoredNames } from "../model/data-folder.ts"
 import type { Spent } from "../model/false-alarms.ts"
 import type {
   AppName,
@@ -316,7 +317,7 @@ export type Release = {
   /** The version of Node that it runs on. Absent: its image's, or for older builds Immunity's own. */
   readonly node?: string | undefined
   /** Set for an ordinary image, unless an earlier version has built it. */
-  readonly image?: ImageFolders | undefined
+  readonly image?: BuiltImage | undefined
   /** By region; absent where all its data is stored under the names that it declares. */
   readonly storedNames?: Readonly<Record<RegionName, StoredNames>> | undefined
   readonly irreversible: boolean

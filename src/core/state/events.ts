@@ -1,6 +1,6 @@
+import type { BuiltImage } from "../model/built-image.ts"
 import type { CheckReport } from "../model/commit-checks.ts"
 import type { ConfigChange, RoutePassword } from "../model/configuration.ts"
-import type { ImageFolders } from "../model/data-folder.ts"
 import type {
   AppName,
   CommitId,
@@ -163,7 +163,7 @@ export type Event =
       readonly bytes: number
       readonly order: number
       readonly node?: string | undefined
-      readonly image?: ImageFolders | undefined
+      readonly image?: BuiltImage | undefined
     }
   | {
       readonly type: "build-failed"

@@ -1,8 +1,9 @@
 import type { BackupHistory } from "../model/backups.ts"
+import type { BuiltImage } from "../model/built-image.ts"
 import type { CertificateProblem } from "../model/certificate-problem.ts"
 import type { CheckReport } from "../model/commit-checks.ts"
 import type { ConfigRequest, RoutePassword } from "../model/configuration.ts"
-import type { FolderFacts, ImageFolders } from "../model/data-folder.ts"
+import type { FolderFacts } from "../model/data-folder.ts"
 import type { ExplorationSummary } from "../model/exploration.ts"
 import type { Gap, Hint } from "../model/finding.ts"
 import type {
@@ -300,7 +301,7 @@ export type JobOutcome =
       readonly bytes: number
       readonly node?: string
       readonly fresh?: true
-      readonly image?: ImageFolders
+      readonly image?: BuiltImage
     }
   | { readonly kind: "passed" }
   | ({ readonly kind: "explored" } & ExplorationSummary)

@@ -12,6 +12,7 @@ import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
 import { activeIn, placesOf, productionRegions, servedIn, stableIn } from "../state/places.ts"
 import { isRestricted, isStopped, type Rollout } from "../state/rollout.ts"
 import { blockOf } from "../state/soundness.ts"
+import { changedImages } from "./changed-images.ts"
 import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
 import { acceptable, activeRollouts } from "./operator-actions.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
@@ -75,9 +76,9 @@ export function locked(situation: Situation): Description | undefined {
   const { app, at } = situation
   const [lock] = app.locks
   if (!lock) return undefined
-  const sentence = `Locked: ${lock.because}`
-  if (app.external) return withReminder({ sentence, action: externalUnlockAdvice(app, lock) })
   const rollout = lock.rollout === undefined ? undefined : app.rollouts[lock.rollout]
+  const sentence = joinSentences([`Locked: ${lock.because}`, rollout && changedImages(app, rollout)])
+  if (app.external) return withReminder({ sentence, action: externalUnlockAdvice(app, lock) })
   const exposure = rollout && (remainingTraffic(app, rollout) ?? trafficElsewhere(situation, rollout))
   const takeOffline =
     rollout && servesAlone(app, rollout)

@@ -15,7 +15,8 @@ import { awaitsReleaseCommand } from "../state/places.ts"
 import { proposalOf } from "../state/proposal.ts"
 import { type Hold, queueHaltOf, type Rollout, requiredTime, type Window } from "../state/rollout.ts"
 import { isExperimenting } from "../state/suspicion.ts"
-import type { StateName } from "./description.ts"
+import { changedImages } from "./changed-images.ts"
+import { joinSentences, type StateName } from "./description.ts"
 import { needsOperator } from "./operator-actions.ts"
 import { serviceWaitSentence } from "./services.ts"
 import { percent } from "./text.ts"
@@ -88,7 +89,7 @@ export function describeRollout(
   conditions: readonly Condition[],
 ): string {
   const [slowed] = ofKind(conditions, "analysis-slowed")
-  return (
+  const sentence =
     queueSentence(app, rollout) ??
     serviceWaitSentence(app, rollout) ??
     contractSentence(app, rollout) ??
@@ -96,8 +97,13 @@ export function describeRollout(
     rehearsalSentence(app, rollout) ??
     lateQuarantineSentence(app, rollout) ??
     phaseSentence(rollout, slowed?.message)
-  )
+  return joinSentences([sentence, hasFailed(rollout) ? changedImages(app, rollout) : undefined])
 }
+
+/** The other queued checks find fault with a declaration or a migration, not with a container. */
+const hasFailed = (rollout: Rollout): boolean =>
+  rolloutState(rollout).tone === "bad" &&
+  (rollout.phase.name !== "queued" || rollout.phase.halt?.check === "exploration")
 
 /** A rollback from an artifact is a rollout of its own, so the rollout that it undoes stays `succeeded`. */
 function lateQuarantineSentence(app: Application, rollout: Rollout): string | undefined {

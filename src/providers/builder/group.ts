@@ -105,6 +105,7 @@ export async function buildGroup(
       tree.bytes,
     ),
     image: {
+      parts: origin.parts,
       workingFolder: "/",
       volumes: images.flatMap(({ name, volumes = [] }) =>
         volumes.map((path) => join("/", containerFolder(name, join("/", path)))),

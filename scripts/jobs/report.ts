@@ -9,9 +9,12 @@ export const asMinutes = (seconds: number): string =>
 /** Prints one line, and the end of the log unless the job has passed. */
 export function printResult(folder: string, { job, outcome, seconds }: Result): void {
   console.log(`${outcome.padEnd(7)} ${asMinutes(seconds).padStart(8)}  ${job}`)
-  if (outcome === "passed") return
+  if (outcome !== "passed") printEndOfLog(folder, job, 150)
+}
+
+function printEndOfLog(folder: string, job: string, lineCount: number): void {
   const log = stripVTControlCharacters(readFileSync(`${pathOf(folder, job)}.log`, "utf8"))
-  console.log(log.trimEnd().split("\n").slice(-150).join("\n").replaceAll(/^/gm, "    | "))
+  console.log(log.trimEnd().split("\n").slice(-lineCount).join("\n").replaceAll(/^/gm, "    | "))
 }
 
 /** Prints the longest jobs, those that have not passed, `remarks`, and the counts of files. Returns the exit code. */
@@ -20,8 +23,11 @@ export function printSummary(folder: string, results: readonly Result[], remarks
   for (const { job, seconds } of results.toSorted((a, b) => b.seconds - a.seconds).slice(0, 10))
     console.log(`${asMinutes(seconds).padStart(8)}  ${job}`)
   console.log()
-  for (const { job, outcome } of results)
-    if (outcome !== "passed") console.log(`${outcome}: ${job}; its log is ${pathOf(folder, job)}.log`)
+  for (const { job, outcome } of results.filter((result) => result.outcome !== "passed")) {
+    console.log(`${outcome}: ${job}; its log is ${pathOf(folder, job)}.log`)
+    // A CI service may keep only the end of the output, and none of the logs.
+    printEndOfLog(folder, job, 40)
+  }
   for (const remark of remarks) console.log(remark)
 
   const outcomes = results.flatMap(outcomesOf)

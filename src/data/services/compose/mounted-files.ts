@@ -9,10 +9,11 @@ import {
   readdir,
   readlink,
   realpath,
+  rm,
   symlink,
   writeFile,
 } from "node:fs/promises"
-import { join, posix } from "node:path"
+import { dirname, join, posix } from "node:path"
 import { artifactFolder, walk } from "../../../agent/artifacts/artifacts.ts"
 import type { Digest } from "../../../core/model/ids.ts"
 import { sha256 } from "../../../lib/file-hash.ts"
@@ -90,13 +91,9 @@ export async function readCommitted(
   const committed: Record<string, string> = {}
   for (const mount of mounts) {
     if (mount.kind !== "commit") continue
-    const [source, hash] = [await find(mount.path), createHash("sha256")]
-    for (const path of statSync(source).isDirectory() ? await walk(source) : [""]) {
-      const [file, found] = [join(source, path), await lstat(join(source, path))]
-      hash.update(`${path}\0${found.isFile() ? await sha256(file, found.size) : await readlink(file)}\0`)
-    }
+    const source = await find(mount.path)
     sources.set(mount.target, source)
-    committed[mount.target] = hash.digest("hex")
+    committed[mount.target] = await hashOf(source)
   }
   function fileAt(path: string): string | undefined {
     const normal = posix.resolve("/", path)
@@ -106,4 +103,38 @@ export async function readCommitted(
     return file && found?.isFile() && found.size < 1024 ** 2 ? readFileSync(file, "utf8") : undefined
   }
   return { committed, fileAt }
+}
+
+/**
+ * Call it while the service is stopped. What it has written into a mount of committed files moves on to its next
+ * settings. If those have other files there, or none, a copy is kept in `data/replaced`.
+ */
+export async function keepWrittenFiles(
+  data: string,
+  present: AppliedContainer,
+  next: AppliedContainer,
+): Promise<void> {
+  for (const [at, { kind, target, isReadOnly }] of present.mounts.entries()) {
+    const [written, committed] = [join(filesIn(data, present), String(at)), present.committed[target]]
+    if (kind !== "commit" || isReadOnly || (await hashOf(written)) === committed) continue
+    const copy =
+      next.committed[target] === committed
+        ? join(filesIn(data, next), String(next.mounts.findIndex((mount) => mount.target === target)))
+        : join(data, "replaced", present.filesId, posix.resolve("/", target))
+    await rm(copy, { recursive: true, force: true })
+    await mkdir(dirname(copy), { recursive: true })
+    await copyReadable(written, copy)
+  }
+}
+
+async function hashOf(source: string): Promise<string> {
+  const hash = createHash("sha256")
+  for (const path of statSync(source).isDirectory() ? await walk(source) : [""]) {
+    const [file, found] = [join(source, path), await lstat(join(source, path))]
+    const content = found.isFile()
+      ? await sha256(file, found.size)
+      : found.isSymbolicLink() && (await readlink(file))
+    hash.update(`${path}\0${content}\0`)
+  }
+  return hash.digest("hex")
 }

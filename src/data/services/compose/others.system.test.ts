@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs"
+import { existsSync, globSync, readFileSync } from "node:fs"
 import { afterAll, describe, expect, it } from "vitest"
 import { realDocker } from "../../../../test/support/engine.ts"
 import {
@@ -162,5 +162,35 @@ require("node:http").createServer((_, response) => response.end(fs.readFileSync(
     await search.ready()
     expect(await search.recover()).toBe("files")
     expect(await page()).toBe("image-abbtrue")
+  })
+
+  it("keeps what it has written into a committed file when its settings change", async () => {
+    const server = `fs.appendFileSync("/accounts", "+" + process.env.ACCOUNT); process.on("SIGTERM", process.exit)
+http.createServer((_, response) => response.end()).listen(7700)`
+    const Dockerfile = `FROM ${engine.base.slice(7)}\n`
+    const built = await engine.build({ Dockerfile }, undefined, "Dockerfile")
+    const releaseOf = (ACCOUNT: string, accounts: string): Release => ({
+      built: { id: built.kind === "built" ? built.digest : built.because, from: "node:24" },
+      container: {
+        command: ["node", "-e", server],
+        mounts: [{ kind: "commit", path: "accounts", target: "/accounts" }],
+      },
+      env: { ACCOUNT },
+      files: { accounts },
+    })
+    const login = await composeServiceOn(engine, releaseOf("ann", "first"))
+    const accounts = async () => {
+      await login.ready()
+      return engine.command("exec", login.container(), "node", "-p", 'fs.readFileSync("/accounts", "utf8")')
+    }
+    await login.ready()
+    await login.restartAs(releaseOf("bob", "first"))
+    expect(await accounts()).toMatch(/^first\+ann\+bob/)
+    await login.restartAs(releaseOf("eve", "second"))
+    expect(await accounts()).toMatch(/^second\+eve/)
+    const copies = globSync(`${login.home}/storage/data/replaced/*/accounts`)
+    expect(copies.map((file) => readFileSync(file, "utf8"))).toEqual([
+      expect.stringMatching(/^first\+ann\+bob/),
+    ])
   })
 })

@@ -159,7 +159,7 @@ describe.skipIf(!engine)("PostgreSQL from a Compose file", { timeout: 600_000 },
 
   it("is not ready in a throwaway environment while it only accepts connections", async () => {
     const refuse = `net.createServer((socket) => socket.destroy()).listen(5432); setTimeout(process.exit, 5000)`
-    const entrypoint = ["sh", "-c", `node -e '${refuse}'; exec docker-entrypoint.sh postgres`]
+    const entrypoint = ["sh", "-c", `node -e '${refuse}'; exec /usr/local/bin/docker-entrypoint.sh postgres`]
     const slow = { container: { image: "postgres", entrypoint }, env: { POSTGRES_PASSWORD: "slow" } }
     const artifactsIn = testFolder()
     const digest = (await released(artifactsIn, slow)).source?.digest ?? "sha256:"

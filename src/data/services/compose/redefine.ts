@@ -10,7 +10,7 @@ import { type ImageSoftware, type Storage, writeStorage } from "../records.ts"
 import type { StoredService } from "../runtime.ts"
 import { withPresentVolumes } from "../volumes.ts"
 import { conflictOf } from "./comparison.ts"
-import { filesIn } from "./mounted-files.ts"
+import { filesIn, keepWrittenFiles } from "./mounted-files.ts"
 import { prepareContainer } from "./prepare.ts"
 import { ComposeRuntime } from "./runtime.ts"
 import { type AppliedContainer, changedSettings, loginChange, officialImageOf } from "./settings.ts"
@@ -57,6 +57,7 @@ export async function redefinedFromCompose(
   await stop()
   try {
     await saveLayer(service, signal, changing)
+    if (present) await keepWrittenFiles(join(folder, "data"), present, container)
     // Settings can hide data too: Redis starts empty once `appendonly` is turned on.
     const isChanged = isNewImage || !present || changedSettings(present, container, image).length > 0
     const { proof } = isChanged ? await proved(service, changing, signal) : storage

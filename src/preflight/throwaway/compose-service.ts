@@ -96,11 +96,11 @@ export async function startComposeService(
     ...server,
     lastOutput: () => sidecars.lastOutput(id),
     ...(image && {
-      responds: () =>
-        run(["sh", "-c", image.scripts.probe], variables).then(
-          () => true,
-          () => false,
-        ),
+      // The container may have ended, which its last output then explains.
+      async responds() {
+        const probe = ["sh", "-c", `(${image.scripts.probe}) >&2 && echo ready`]
+        return (await run(probe, variables).catch(() => "")) !== ""
+      },
     }),
     // The check of a database may initiate its replica set.
     ...(image &&

@@ -1,3 +1,4 @@
+import { splitLine } from "../model/compose/logs.ts"
 import { listOf } from "../model/format-numbers.ts"
 import type { Schema } from "./observation.ts"
 
@@ -35,7 +36,12 @@ export function causeOfFailure(output: string, schemas: readonly Schema[]): Fail
     const names = namesIn(lines.slice(at, at + 2).join("\n"), schemas)
     return { isCausedByRows: true, clause: names.length > 0 ? `${cause} in ${listOf(names)}` : cause }
   }
-  return { isCausedByRows: false, clause: output.match(exceptionName)?.at(-1) }
+  const { container, text } = splitLine(lines.findLast((line) => line.match(exceptionName)) ?? "")
+  const exception = text.match(exceptionName)?.at(-1)
+  return {
+    isCausedByRows: false,
+    clause: exception && container ? `${exception} in its container ${container}` : exception,
+  }
 }
 
 /** Names of indexes and of temporary tables contain those of the table and the column, between underscores. */

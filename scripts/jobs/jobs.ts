@@ -36,6 +36,7 @@ const divided: Readonly<Record<string, readonly string[]>> = {
   "test/kubernetes/demo.suite.test.ts": parts(3),
   "test/replay/replay.suite.test.ts": parts(6),
   "test/e2e/services.system.test.ts": parts(2),
+  "test/compose/kills.system.test.ts": parts(3),
 }
 
 /** By file, by suite, or by the end of a file's name. Any other job occupies one worker. */
@@ -54,7 +55,10 @@ const demands: Readonly<Record<string, Demands>> = {
   hosts: { workers: 1, addsInterfaces: true },
   image: { workers: 1, addsInterfaces: true },
   release: { workers: 1, addsInterfaces: true },
-  faults: { workers: 1, addsInterfaces: true },
+  // Its users send 500 requests a second without waiting, which half a core cannot serve.
+  faults: { workers: 2, addsInterfaces: true },
+  // It compares the latencies of 27 services under load.
+  "test/analyze/otel.suite.test.ts": { workers: 2 },
   kubernetes: { workers: 2, addsInterfaces: true, exclusive: "kube-proxy's rules" },
   "keep-alive": { workers: 2 },
   enumerate: { workers: 2 },

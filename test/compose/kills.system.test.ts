@@ -6,6 +6,7 @@ import { afterAll, describe, expect, it, onTestFinished } from "vitest"
 import { slowMinute, until } from "../../src/testing/wait.ts"
 import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { phaseOf } from "../support/control-plane.ts"
+import { inPart } from "../support/part.ts"
 import { filesOf, roles } from "./notes-product.ts"
 import { groupsIn, openSite } from "./site.ts"
 import { dockerWithStandIns } from "./stand-ins.ts"
@@ -47,7 +48,7 @@ describe.skipIf(!engine)("SIGKILL during the release of a group", () => {
     )
   }
 
-  it.for(["a container", "the agent", "Docker"])(
+  it.for(inPart(["a container", "the agent", "Docker"]))(
     "of %s leaves no orphan and loses no write",
     { timeout: 20 * slowMinute },
     async (victim) => {

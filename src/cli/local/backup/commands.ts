@@ -65,7 +65,7 @@ export function addBackupCommands(program: Command): void {
         return (await import("../../../installation/backup.ts")).restore(file, options)
       if (key !== undefined && (file ?? db) === undefined) {
         const { recover, printNextStep } = await import("./recover.ts")
-        return printNextStep(await recover({ ...options, key }), options.dir)
+        return printNextStep(await recover({ ...options, key }), options.dir, options.engine)
       }
       throw new Stop(
         exit.usage,

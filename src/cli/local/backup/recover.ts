@@ -191,8 +191,11 @@ export const isOrdinaryServer = ({ manifest }: Rebuilt): boolean =>
   !manifest.joinedAs &&
   manifest.computeFlags.join() === computeFlags(computeOf({ compute: "process" })).join()
 
-export function printNextStep(rebuilt: Rebuilt | undefined, dir: string): void {
-  const { joinedAs, computeFlags: flags = [] } = rebuilt?.manifest ?? {}
+/** `engine`: the socket that the images were restored to. It replaces that of the lost server. */
+export function printNextStep(rebuilt: Rebuilt | undefined, dir: string, engine?: string): void {
+  const { joinedAs, computeFlags: former = [] } = rebuilt?.manifest ?? {}
+  const others = former.filter((flag, at) => flag !== "--engine" && former[at - 1] !== "--engine")
+  const flags = engine === undefined ? former : [...others, "--engine", engine]
   const options = ["--dir", realpathSync(dir), ...flags].join(" ")
   line(
     joinedAs

@@ -120,7 +120,7 @@ export async function keepWrittenFiles(
     const copy =
       next.committed[target] === committed
         ? join(filesIn(data, next), String(next.mounts.findIndex((mount) => mount.target === target)))
-        : join(data, "replaced", present.filesId, posix.resolve("/", target))
+        : join(data, "replaced", present.filesId, `${at}-${posix.basename(target)}`)
     await rm(copy, { recursive: true, force: true })
     await mkdir(dirname(copy), { recursive: true })
     await copyReadable(written, copy)

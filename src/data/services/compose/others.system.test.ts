@@ -188,7 +188,7 @@ http.createServer((_, response) => response.end()).listen(7700)`
     expect(await accounts()).toMatch(/^first\+ann\+bob/)
     await login.restartAs(releaseOf("eve", "second"))
     expect(await accounts()).toMatch(/^second\+eve/)
-    const copies = globSync(`${login.home}/storage/data/replaced/*/accounts`)
+    const copies = globSync(`${login.home}/storage/data/replaced/*/0-accounts`)
     expect(copies.map((file) => readFileSync(file, "utf8"))).toEqual([
       expect.stringMatching(/^first\+ann\+bob/),
     ])

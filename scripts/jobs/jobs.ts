@@ -32,6 +32,7 @@ const divided: Readonly<Record<string, readonly string[]>> = {
   "test/install/install.suite.test.ts": ["--source tarball", "--source git"],
   "test/apps/apps.suite.test.ts": parts(3),
   "test/apps/ordinary.suite.test.ts": parts(5),
+  "test/frontends/frontends.suite.test.ts": parts(2),
   "test/migrations/migrations.suite.test.ts": parts(3),
   "test/kubernetes/demo.suite.test.ts": parts(3),
   "test/replay/replay.suite.test.ts": parts(6),

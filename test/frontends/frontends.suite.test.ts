@@ -8,6 +8,7 @@ import type { RolloutView } from "../../src/api/contract/views.ts"
 import { sleep, until } from "../../src/testing/wait.ts"
 import { noBrowser, openBrowser } from "../support/browser.ts"
 import { clusterForTests } from "../support/for-tests.ts"
+import { inPart } from "../support/part.ts"
 import { progress, step } from "../support/steps.ts"
 import { suiteOption } from "../support/suite-options.ts"
 import { frontends, thrownMessage } from "./frontends.ts"
@@ -33,11 +34,11 @@ describe.skipIf(noBrowser !== undefined)("no page breaks in Chromium", () => {
   afterAll(() => browser.close())
 
   const settings = options.skewProtection ? `skewProtection: ${options.skewProtection}\n` : ""
-  for (const shop of shops)
+  for (const shop of inPart(shops))
     it(`while ${shop.name} has a release, a rollback and a security fix`, () =>
       shopScenario(shop, { cluster, browser }, settings))
 
-  for (const frontend of frontends)
+  for (const frontend of inPart(frontends))
     it.concurrent(`while ${frontend.name} has a good release and one that throws`, () =>
       scenario(new Site(frontend, cluster)))
 })

@@ -101,7 +101,7 @@ async function saveData(
 async function dump(service: StoredService, file: string, signal: AbortSignal): Promise<void> {
   // After a reboot or a restore, a backup is due while the services are still starting.
   const deadline = performance.now() + startTimeoutMs
-  while (performance.now() < deadline && (await probe(service, signal)) !== undefined)
+  while (performance.now() < deadline && (await probe(service, signal)).problem !== undefined)
     await setTimeout(1_000, undefined, { signal })
   if (service.storage.definition.engine !== "postgresql")
     return writeGently(file, dumpService(service, signal), signal)

@@ -9,25 +9,34 @@ const timeoutMs = 30_000
 /** Docker accepts a connection to a published port itself, and closes it if nothing listens inside. */
 const staysOpenMs = 500
 
-export const probeIntervalOf = ({ storage }: StoredService): number =>
-  scriptsOf(storage)?.probeIntervalMs ?? 15_000
+const usualIntervalMs = 15_000
 
-/** Why a running service cannot be used; undefined if it can. */
-export async function probe(service: StoredService, signal: AbortSignal): Promise<string | undefined> {
+export type Probed = {
+  /** Why the service cannot be used; undefined if it can. */
+  readonly problem: string | undefined
+  /** When a service that stays ready is due for its next probe. */
+  readonly nextInMs: number
+}
+
+/** Probes a running service. */
+export async function probe(service: StoredService, signal: AbortSignal): Promise<Probed> {
   const [scripts, runtime] = [scriptsOf(service.storage), runtimeOf(service)]
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
-  // A database's own check may initiate a replica set, but it also passes on an entrypoint's temporary server.
-  const unhealthy =
-    runtime instanceof ComposeRuntime ? await runtime.checkHealth(limit).catch(errorText) : undefined
-  if (!scripts)
-    return (await acceptsConnections(service.record.port))
+  const limit = (): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
+  const checkHealth = async (): Promise<string | undefined> =>
+    runtime instanceof ComposeRuntime ? runtime.checkHealth(limit()).catch(errorText) : undefined
+  if (!scripts) {
+    const unhealthy = await checkHealth()
+    const problem = (await acceptsConnections(service.record.port))
       ? unhealthy
       : `nothing listens on its port ${service.storage.definition.port}`
-  const output = runtime.run(
-    `exec >&2; ${scripts.probe}`,
-    AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
-  )
-  return buffer(output).then(() => undefined, errorText)
+    return { problem, nextInMs: usualIntervalMs }
+  }
+  const output = runtime.run(`exec >&2; ${scripts.probe}`, limit())
+  const problem = await buffer(output).then(() => undefined, errorText)
+  // A database's own check may initiate a replica set. It must therefore reach the real server, which only our probe
+  // tells from an entrypoint's temporary one, and it is repeated soon if it fails.
+  const hasPassedBoth = problem === undefined && (await checkHealth()) === undefined
+  return { problem, nextInMs: hasPassedBoth ? scripts.probeIntervalMs : usualIntervalMs }
 }
 
 export const acceptsConnections = (port: number): Promise<boolean> =>

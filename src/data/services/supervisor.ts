@@ -20,7 +20,7 @@ import { deleteFolder } from "./delete-folder.ts"
 import { saveLayer } from "./layer.ts"
 import { LoopbackForwarder } from "./loopback-forwarder.ts"
 import { acceptOffer, offeredProof } from "./offer.ts"
-import { acceptsConnections, probe, probeIntervalOf } from "./probe.ts"
+import { acceptsConnections, probe } from "./probe.ts"
 import {
   deletionMarkIn,
   incomingIn,
@@ -56,7 +56,7 @@ export class ServiceSupervisor {
   #failures = 0
   /** Of the present attempt to become ready. */
   #startedAt: number | undefined
-  #probedAt = 0
+  #probeAt = 0
   #retryAt = 0
   #redefineAt = 0
   readonly #log = new ServiceLog()
@@ -272,11 +272,10 @@ export class ServiceSupervisor {
     this.#log.follow(stored, signal)
     await this.#keepRelay(stored).catch(unlessEngineIsGone(stored))
     const wasReady = this.#health?.state === "ready"
-    if (wasReady && performance.now() - this.#probedAt < probeIntervalOf(stored))
-      return this.#ready(stored, signal)
+    if (wasReady && performance.now() < this.#probeAt) return this.#ready(stored, signal)
     // A single failure of a server that was ready is checked again.
-    const problem = await probe(stored, signal).then((found) =>
-      found && wasReady ? probe(stored, signal) : found,
+    const { problem, nextInMs } = await probe(stored, signal).then((found) =>
+      found.problem && wasReady ? probe(stored, signal) : found,
     )
     signal.throwIfAborted()
     if (problem !== undefined) {
@@ -286,7 +285,7 @@ export class ServiceSupervisor {
       return { state: "failed", problem: `it is running but does not respond: ${problem}` }
     }
     if (!stored.storage.hasData) await writeStorage(stored.folder, { ...stored.storage, hasData: true })
-    this.#probedAt = performance.now()
+    this.#probeAt = performance.now() + nextInMs
     this.#startedAt = undefined
     this.#failures = 0
     return this.#ready(stored, signal)

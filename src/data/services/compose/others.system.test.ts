@@ -111,7 +111,10 @@ CREATE USER reader IDENTIFIED BY 'of-reader'; GRANT SELECT ON shop.* TO reader; 
       expect(db.console('db.getSiblingDB("shop").notes.countDocuments({}) * 111').stdout).toContain("222")
       await db.services().stopAll()
 
-      const test = `mongo --quiet --eval "rs.status().ok || rs.initiate({ _id: 'rs', members: [{ _id: 0, host: 'db:27017' }] })"`
+      // The check passes without effect before the real server listens, and fails when it first reaches that.
+      const test = `mongo --host db --eval 1 || { sleep 10; exit 0; }
+[ -e /tmp/reached ] || { touch /tmp/reached; exit 1; }
+mongo --quiet --eval "rs.status().ok || rs.initiate({ _id: 'rs', members: [{ _id: 0, host: 'db:27017' }] })"`
       const set = await composeServiceOn(engine, {
         container: { image, command: "--replSet rs", health: { test } },
       })

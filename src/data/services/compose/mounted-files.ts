@@ -1,4 +1,5 @@
 // The files that a Compose service mounts. It has its own copies, because it outlives the release that they are from.
+import { execFile } from "node:child_process"
 import { createHash } from "node:crypto"
 import { readFileSync, statSync } from "node:fs"
 import {
@@ -14,6 +15,7 @@ import {
   writeFile,
 } from "node:fs/promises"
 import { dirname, join, posix } from "node:path"
+import { promisify } from "node:util"
 import { artifactFolder, walk } from "../../../agent/artifacts/artifacts.ts"
 import type { Digest } from "../../../core/model/ids.ts"
 import { sha256 } from "../../../lib/file-hash.ts"
@@ -123,7 +125,8 @@ export async function keepWrittenFiles(
         : join(data, "replaced", present.filesId, `${at}-${posix.basename(target)}`)
     await rm(copy, { recursive: true, force: true })
     await mkdir(dirname(copy), { recursive: true })
-    await copyReadable(written, copy)
+    // The service may refuse a key that others can read, or be unable to write to a file of another owner.
+    await promisify(execFile)("cp", ["-a", written, copy])
   }
 }
 

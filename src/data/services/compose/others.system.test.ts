@@ -169,6 +169,7 @@ require("node:http").createServer((_, response) => response.end(fs.readFileSync(
 
   it("keeps what it has written into a committed file when its settings change", async () => {
     const server = `fs.appendFileSync("/accounts", "+" + process.env.ACCOUNT); process.on("SIGTERM", process.exit)
+if (process.env.ACCOUNT === "ann") { fs.chmodSync("/accounts", 0o600); fs.chownSync("/accounts", 999, 999) }
 http.createServer((_, response) => response.end()).listen(7700)`
     const Dockerfile = `FROM ${engine.base.slice(7)}\n`
     const built = await engine.build({ Dockerfile }, undefined, "Dockerfile")
@@ -189,6 +190,8 @@ http.createServer((_, response) => response.end()).listen(7700)`
     await login.ready()
     await login.restartAs(releaseOf("bob", "first"))
     expect(await accounts()).toMatch(/^first\+ann\+bob/)
+    const facts = 'const { mode, uid } = fs.statSync("/accounts"); [mode.toString(8), uid].join()'
+    expect(engine.command("exec", login.container(), "node", "-p", facts).trim()).toBe("100600,999")
     await login.restartAs(releaseOf("eve", "second"))
     expect(await accounts()).toMatch(/^second\+eve/)
     const copies = globSync(`${login.home}/storage/data/replaced/*/0-accounts`)

@@ -47,7 +47,12 @@ describe.skipIf(!engine)("PostgreSQL from a Compose file", { timeout: 600_000 },
 
   it("has no storage until its init scripts have finished, and masks secrets in their output", async () => {
     const failing = { "init/1.sql": init, "init/2.sh": 'echo "ERROR: with $POSTGRES_PASSWORD"; exit 1' }
-    const db = await composeServiceOn(engine, { ...shop, files: failing })
+    const db = await composeServiceOn(engine, { ...shop, env: {} })
+    await db.becomes({
+      state: "failed",
+      problem: expect.stringContaining("immunity config import shop FILE"),
+    })
+    await db.apply(await released(db.agentDir, { ...shop, files: failing }))
     await db.becomes({
       state: "failed",
       problem: "it exits while it initialises its storage: ERROR: with ***",

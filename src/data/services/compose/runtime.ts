@@ -128,8 +128,16 @@ export class ComposeRuntime implements Runtime {
     if (isLogged) appendFileSync(logOf(this.#service), Buffer.concat(chunks), { mode: 0o600 })
     if (problem === undefined) return
     const end = String(Buffer.concat(chunks)).split("\n").slice(-30).join("\n")
+    const { message } = scriptFailure(this.#service, end)
+    if (!isLogged) throw new Error(`it exits while it starts: ${message}`)
+    const { app, spec } = this.#service.record
+    // A preview gets no secrets, and a new application has no configuration yet.
+    const lacksPassword =
+      this.#container.login?.password === "" && officialImageOf(spec.definition)?.withoutPassword
     throw new Error(
-      `it exits while it ${isLogged ? "initialises its storage" : "starts"}: ${scriptFailure(this.#service, end).message}`,
+      lacksPassword
+        ? `it exits while it initialises its storage, and its variables give it no password. Store their values with immunity config import ${app} FILE, and it starts again. Its error is: ${message}`
+        : `it exits while it initialises its storage: ${message}`,
     )
   }
 

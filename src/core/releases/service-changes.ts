@@ -224,7 +224,7 @@ const orRevert = "Otherwise, push a commit that undoes the change."
 const externalAdvice = ({ app }: Application, { region }: Rollout, declared: ServicePolicy): string =>
   declared.container
     ? `To use an external server instead, give ${declared.container.name} the role none.`
-    : `To use an external server instead, set its address: immunity config set ${app} --secret ${addressVariables(declared)[0]} --region ${region}`
+    : `To use an external server instead, set its address: immunity config set ${app} --secret ${addressVariables(declared)[0]} --region ${region} --reason WHY`
 
 export const commandsFor =
   ({ app }: Application, { name, region }: RegionService) =>

@@ -196,7 +196,7 @@ function configured(key: string, what: string, { values }: Job): string {
   const value = values[key]
   if (value !== undefined) return value
   throw new Error(
-    `its build needs ${what}, which is not in the commit; store it for all regions with immunity config set APP --secret ${key} <FILE, and then push a commit`,
+    `its build needs ${what}, which is not in the commit; store it for all regions with immunity config set APP --secret ${key} --reason WHY <FILE, and then push a commit`,
   )
 }
 

@@ -46,7 +46,7 @@ export function resolveContainer(
     const content = lookup.valueOf(mount.key) ?? standIn?.(mount.key)
     if (content === undefined)
       throw new Error(
-        `${name} needs ${mount.source}, which is not in the commit; store it with: immunity config set APP --secret ${mount.key} <FILE`,
+        `${name} needs ${mount.source}, which is not in the commit; store it with: immunity config set APP --secret ${mount.key} --reason WHY <FILE`,
       )
     return [[mount.target, content]]
   }
@@ -79,7 +79,7 @@ export function lookupFor(
       if (standIn) return standIn(name)
       if (isRequired)
         throw new Error(
-          `${service} requires the variable ${name}, which has no value; set it with: immunity config set APP --secret ${name}`,
+          `${service} requires the variable ${name}, which has no value; set it with: immunity config set APP --secret ${name} --reason WHY`,
         )
       unset.add(name)
       return ""

@@ -50,7 +50,7 @@ describe.skipIf(!engine)("PostgreSQL from a Compose file", { timeout: 600_000 },
     const db = await composeServiceOn(engine, { ...shop, env: {} })
     await db.becomes({
       state: "failed",
-      problem: expect.stringContaining("immunity config import shop FILE"),
+      problem: expect.stringContaining("immunity config import shop FILE --reason"),
     })
     await db.apply(await released(db.agentDir, { ...shop, files: failing }))
     await db.becomes({

@@ -136,7 +136,7 @@ export class ComposeRuntime implements Runtime {
       this.#container.login?.password === "" && officialImageOf(spec.definition)?.withoutPassword
     throw new Error(
       lacksPassword
-        ? `it exits while it initialises its storage, and its variables give it no password. Store their values with immunity config import ${app} FILE, and it starts again. Its error is: ${message}`
+        ? `it exits while it initialises its storage, and its variables give it no password. Store their values with immunity config import ${app} FILE --reason WHY, and it starts again. Its error is: ${message}`
         : `it exits while it initialises its storage: ${message}`,
     )
   }

@@ -213,6 +213,6 @@ function unsetWarnings({ members }: GroupPlan, app: string): readonly string[] {
   return names.length === 0
     ? []
     : [
-        `The Compose file uses variables that have no value, so they are empty: ${names.join(", ")}. Set each, if only to an empty value, with: immunity config set ${app} NAME=VALUE`,
+        `The Compose file uses variables that have no value, so they are empty: ${names.join(", ")}. Set each, if only to an empty value, with: immunity config set ${app} NAME=VALUE --reason WHY`,
       ]
 }

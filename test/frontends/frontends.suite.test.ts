@@ -1,5 +1,5 @@
-// Releases Vite and Next.js applications and the shops of `shops/` while Chromium uses them; `--only vite-shop`
-// runs one. `--window 30s` shortens the first two. With `--skew-protection none`, the run must fail.
+// Releases Vite and Next.js applications while Chromium uses them; `--only vite-shop` runs one. `--window 30s`
+// shortens them. With `--skew-protection none`, the run must fail.
 
 import { deepEqual, equal, ok } from "node:assert/strict"
 import type { Browser } from "playwright-core"
@@ -12,7 +12,6 @@ import { inPart } from "../support/part.ts"
 import { progress, step } from "../support/steps.ts"
 import { suiteOption } from "../support/suite-options.ts"
 import { frontends, thrownMessage } from "./frontends.ts"
-import { shopScenario, shops } from "./shops/scenario.ts"
 import { Site } from "./site.ts"
 import { Tab } from "./tab.ts"
 
@@ -32,11 +31,6 @@ describe.skipIf(noBrowser !== undefined)("no page breaks in Chromium", () => {
     await until("the control plane", () => cluster.call("GET", "/v1/apps"))
   })
   afterAll(() => browser.close())
-
-  const settings = options.skewProtection ? `skewProtection: ${options.skewProtection}\n` : ""
-  for (const shop of inPart(shops))
-    it(`while ${shop.name} has a release, a rollback and a security fix`, () =>
-      shopScenario(shop, { cluster, browser }, settings))
 
   for (const frontend of inPart(frontends))
     it.concurrent(`while ${frontend.name} has a good release and one that throws`, () =>

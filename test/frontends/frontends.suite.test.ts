@@ -2,16 +2,16 @@
 // shortens them. With `--skew-protection none`, the run must fail.
 
 import { deepEqual, equal, ok } from "node:assert/strict"
-import type { Browser } from "playwright-core"
-import { afterAll, beforeAll, describe, it } from "vitest"
+import { describe, it } from "vitest"
 import type { RolloutView } from "../../src/api/contract/views.ts"
-import { sleep, until } from "../../src/testing/wait.ts"
-import { noBrowser, openBrowser } from "../support/browser.ts"
+import { sleep } from "../../src/testing/wait.ts"
+import { noBrowser } from "../support/browser.ts"
 import { clusterForTests } from "../support/for-tests.ts"
 import { inPart } from "../support/part.ts"
 import { progress, step } from "../support/steps.ts"
 import { suiteOption } from "../support/suite-options.ts"
 import { frontends, thrownMessage } from "./frontends.ts"
+import { serveWithBrowser } from "./serve-with-browser.ts"
 import { Site } from "./site.ts"
 import { Tab } from "./tab.ts"
 
@@ -22,16 +22,9 @@ type Load = { readonly version?: string; readonly error?: string }
 const options = { window: suiteOption("window") ?? "2m", skewProtection: suiteOption("skew-protection") }
 const minLoads = suiteOption("window") === undefined ? 200 : 20
 const cluster = await clusterForTests(0, () => "")
-let browser: Browser
+const browser = serveWithBrowser(cluster)
 
 describe.skipIf(noBrowser !== undefined)("no page breaks in Chromium", () => {
-  beforeAll(async () => {
-    browser = await openBrowser()
-    cluster.serve()
-    await until("the control plane", () => cluster.call("GET", "/v1/apps"))
-  })
-  afterAll(() => browser.close())
-
   for (const frontend of inPart(frontends))
     it.concurrent(`while ${frontend.name} has a good release and one that throws`, () =>
       scenario(new Site(frontend, cluster)))
@@ -42,8 +35,8 @@ async function scenario(site: Site): Promise<void> {
   await step(`${site.name}, first release`, async () =>
     succeeded(await site.follow(await site.create({ version: "v1" }, options))),
   )
-  const shared = await browser.newContext()
-  const [alone, besideNewTab] = [await Tab.open(await browser.newContext()), await Tab.open(shared)]
+  const shared = await browser().newContext()
+  const [alone, besideNewTab] = [await Tab.open(await browser().newContext()), await Tab.open(shared)]
   for (const tab of [alone, besideNewTab]) await tab.load(site.url)
 
   const loads: Load[] = []
@@ -118,7 +111,7 @@ async function releaseUnderLoad(site: Site, loads: Load[]): Promise<RolloutView>
 
 /** A new visitor loads the page and uses every feature, all of which must come from one release. */
 async function visit({ url, frontend }: Site): Promise<Load> {
-  const context = await browser.newContext()
+  const context = await browser().newContext()
   try {
     const tab = await Tab.open(context)
     const version = await tab.load(url)

@@ -4,7 +4,7 @@ import { expect, it } from "vitest"
 import { isMap, isScalar, isSeq, parseDocument } from "yaml"
 import { type Described, pipelineFile } from "../src/tools/init/pipeline-file.ts"
 import { generateWithDefaults } from "./generate-defaults.ts"
-import { declarable, declarableImages, initFile } from "./init-file.ts"
+import { declarable, initFile } from "./init-file.ts"
 
 type Values = {
   readonly [Field in keyof Required<Described>]: readonly [Described[Field], ...Described[Field][]]
@@ -18,7 +18,7 @@ const values: Values = {
   sources: [undefined],
   leftOut: [undefined, ["a proxy"]],
   examples: [undefined],
-  paths: [undefined, [{ prefix: "/api", strip: true, service: undefined, file: "vite.config.js" }]],
+  paths: [undefined, [{ prefix: "/api", strip: true, file: "vite.config.js" }]],
   host: [undefined, "shop.example"],
   notify: [undefined, { webhook: "alerts" }],
   sibling: [undefined, "papi-api"],
@@ -26,7 +26,6 @@ const values: Values = {
   programs: [undefined, ["bin"]],
   buildLoadsSettings: [undefined],
   dataFiles: [undefined, ["/app/shop.db"]],
-  imageServices: [undefined, declarableImages],
   ports: [[8101, 8102]],
   env: [{}, { NODE_ENV: "production" }],
   test: [undefined, "npm test"],

@@ -1,5 +1,4 @@
 import { parse, stringify } from "yaml"
-import { placeholder } from "../src/core/model/services.ts"
 import { type Described, pipelineFile } from "../src/tools/init/pipeline-file.ts"
 import type { AppPlan, InitPlan, Trait } from "./scenario.ts"
 
@@ -9,19 +8,6 @@ export const releaseCommand = "migrate"
 export const declarable: Described["services"] = [
   { name: "postgresql", variables: [{ name: "DB_URL", part: "url" }] },
   { name: "redis", variables: [{ name: "REDIS_URL", part: "url" }] },
-]
-
-/** Only a Compose file leads to one, so a project gets it if it also has an image. */
-export const declarableImages: Described["imageServices"] = [
-  {
-    name: "search",
-    image: "search:1",
-    port: 7700,
-    volumes: ["/data"],
-    env: { KEY: placeholder("password") },
-    args: ["--quiet"],
-    variables: { SEARCH_URL: placeholder("url") },
-  },
 ]
 
 /** The facts that `init` finds in a project with each trait. */
@@ -46,8 +32,8 @@ const findings: Readonly<Record<Trait, Partial<Described>>> = {
   image: { start: { dockerfile: "Dockerfile", context: "web", target: "app" }, dataFiles: ["/app/shop.db"] },
   "forwards-paths": {
     paths: [
-      { prefix: "/api", strip: true, service: undefined, file: "vite.config.js" },
-      { prefix: "/files", strip: false, service: undefined, file: "vite.config.js" },
+      { prefix: "/api", strip: true, file: "vite.config.js" },
+      { prefix: "/files", strip: false, file: "vite.config.js" },
     ],
   },
   static: { start: { static: "dist" } },
@@ -93,8 +79,6 @@ function projectOf({ name, strategy, sandbox, procfile }: AppPlan, traits: reado
     }),
   }
   const fixed = sandbox === false && { services: [{ name: "postgresql", variables: [], isFixed: true }] }
-  const composed = traits.includes("image") &&
-    traits.includes("declares-services") && { imageServices: declarableImages }
-  const project: Described = Object.assign(plain, ...traits.map((trait) => findings[trait]), composed, fixed)
+  const project: Described = Object.assign(plain, ...traits.map((trait) => findings[trait]), fixed)
   return project.worker ? { ...project, worker: { isSingleton } } : project
 }

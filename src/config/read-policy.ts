@@ -46,6 +46,7 @@ export type Read =
       readonly warnings: readonly Problem[]
       /** What the Compose files have that is ignored, each with the reason. */
       readonly ignored?: readonly string[]
+      readonly composeFiles?: readonly string[]
     }
   | { readonly problems: readonly Problem[]; readonly needsFiles?: true }
 
@@ -131,7 +132,11 @@ export function readPolicy(
   const problems = [...yaml.problems, ...pins.problems]
   return yaml.hasErrors
     ? { problems }
-    : { policy, warnings: problems, ...(compose && { ignored: compose.ignored }) }
+    : {
+        policy,
+        warnings: problems,
+        ...(compose && { ignored: compose.ignored, composeFiles: compose.files }),
+      }
 }
 
 /** Undefined where only the server knows. */

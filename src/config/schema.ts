@@ -61,6 +61,8 @@ const variableName = "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$"
 const variables = named(variableName, "letters, digits and _, not starting with LD_", asWritten, {
   maxProperties: 500,
 })
+/** With `compose`, also SERVICE.NAME and file.PATH. */
+const configurationKey = "^(?!LD_)[A-Za-z_][\\w.-]{0,200}$"
 const folderList = { maxItems: 20, uniqueItems: true }
 const writableFolder = Type.String({
   pattern: `^/$|${dataFolder}`,
@@ -87,7 +89,15 @@ const Gate = Type.Union([
 const ExploreSchema = Type.Union([
   Type.Boolean(),
   Type.Object(
-    { ...Type.Partial(ExploreSettings).properties, env: maybe(variables), seed: maybe(command) },
+    {
+      ...Type.Partial(ExploreSettings).properties,
+      env: maybe(
+        named(configurationKey, "letters, digits, _, . and -, not starting with LD_", asWritten, {
+          maxProperties: 500,
+        }),
+      ),
+      seed: maybe(command),
+    },
     strict,
   ),
 ])
@@ -407,7 +417,10 @@ export const FileSchema = Type.Object(
           env: maybe(variables),
           config: maybe(
             Type.Array(
-              Type.String({ pattern: variableName, description: "a configuration key such as NPM_TOKEN" }),
+              Type.String({
+                pattern: configurationKey,
+                description: "a configuration key such as NPM_TOKEN",
+              }),
               { maxItems: 100 },
             ),
           ),

@@ -12,12 +12,12 @@ export type StageSettings = {
   readonly workingFolder: string
   readonly env: Readonly<Record<string, string>>
   readonly user: string | undefined
+  /** The TCP ports that it exposes. */
+  readonly ports: readonly number[]
   readonly exposesPort: boolean
   /** Absolute paths that VOLUME names, and those that it creates or sets a variable to. */
   readonly volumes: readonly string[]
   readonly folders: readonly string[]
-  /** The places to which it copies whole folders. */
-  readonly copiedTo: readonly string[]
 }
 
 export function stagesOf(instructions: readonly Instruction[]): readonly Stage[] {
@@ -63,14 +63,12 @@ export function settingsOfStage(instructions: readonly Instruction[], at: number
     workingFolder,
     env,
     user: all("USER").at(-1)?.words[0],
+    ports: all("EXPOSE").flatMap(({ words }) =>
+      words.flatMap((word) => Number(/^(\d+)(\/tcp)?$/.exec(expanded(word))?.[1]) || []),
+    ),
     exposesPort: all("EXPOSE").length > 0,
     volumes: absolute(all("VOLUME").flatMap(({ words }) => words)),
     folders: absolute([...created, ...named]),
-    copiedTo: absolute(
-      [...all("COPY"), ...all("ADD")].flatMap(({ words }) =>
-        words.slice(0, -1).every((source) => /\w\*?\.\w+\*?$|file$/.test(source)) ? [] : words.slice(-1),
-      ),
-    ),
   }
 }
 

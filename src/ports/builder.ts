@@ -3,6 +3,7 @@ import type { ComposeImage } from "../core/model/compose/model.ts"
 import type { CommitId, Digest } from "../core/model/ids.ts"
 import type { Origin } from "../core/model/origin.ts"
 import type { Duration } from "../core/model/time.ts"
+import type { TrialImage } from "./containers.ts"
 import type { JobPriority } from "./sandbox.ts"
 
 /** Paths within the artifact of a static site, and the build variable that carries `static.image`. */
@@ -45,8 +46,9 @@ export type BuildSpec = BuildVariables & {
   readonly fresh?: boolean | undefined
   /** The job of the latest fresh build. No `RUN` is taken from a cache that is older. */
   readonly cacheSince?: string | undefined
-  /** Called with each instruction of a Dockerfile as it begins. */
+  /** Called as each image of a group, and each instruction of a Dockerfile, begins. */
   readonly onStep?: ((step: string) => void) | undefined
+  readonly trial?: TrialImage | undefined
   readonly network: "none" | "allowed"
   readonly timeout: Duration
   readonly priority?: JobPriority | undefined

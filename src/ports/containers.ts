@@ -122,6 +122,12 @@ export type RunningExec = {
   readonly kill: () => Promise<void>
 }
 
+/**
+ * The trial of `init` leaves its image in the engine under this name, so that the next build finds the layers. Any build
+ * first takes the name from the previous image, and only one that `isKept` gets it.
+ */
+export type TrialImage = { readonly name: string; readonly isKept: boolean }
+
 export type ImageSpec = {
   /** A folder with a Dockerfile. */
   readonly context: string
@@ -135,6 +141,7 @@ export type ImageSpec = {
   readonly cacheSince?: string | undefined
   /** Called with each instruction as it begins. */
   readonly onStep?: ((step: string) => void) | undefined
+  readonly trial?: TrialImage | undefined
   /** Absent for a base image, which belongs to no commit. */
   readonly commit: CommitId | undefined
   readonly origin?: Origin | undefined

@@ -32,8 +32,9 @@ export type GroupPlace = {
   readonly network: string
   /** The network of the region's services. */
   readonly services?: string | undefined
-  /** It belongs to a throwaway environment, and can reach neither this machine nor any other. */
+  /** It belongs to a throwaway environment, and can reach neither this machine nor any other unless it `hasNetwork`. */
   readonly isIsolated?: boolean | undefined
+  readonly hasNetwork?: boolean | undefined
 }
 
 export type MemberSpec = Pick<

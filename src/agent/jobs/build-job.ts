@@ -110,6 +110,7 @@ export async function runBuild(
     images: spec.images,
     fresh: spec.fresh,
     cacheSince: spec.cacheSince,
+    trial: { name: app, isKept: false },
     network: spec.network,
     timeout: spec.timeout,
     priority,

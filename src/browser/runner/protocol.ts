@@ -21,6 +21,8 @@ export type Site = Pick<ExplorePolicy, "account" | "paths" | "url" | "allow"> & 
   /** The date from which dates in forms are counted, such as 2030-01-31. */
   readonly today: string
   readonly timeLimitMs: number
+  /** For HTTP's basic authentication. */
+  readonly login?: { readonly username: string; readonly password: string } | undefined
 }
 
 /** Its result is a `Recording`. */

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs"
+import { parseEnvFile } from "../../lib/env-file.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { readStandardInput } from "../../lib/standard-input.ts"
 import { configurationLimits } from "./command-table.ts"
 import type { Wanted } from "./config-scopes.ts"
-import { parseEnvFile } from "./env-file.ts"
 
 type Imported = {
   readonly changes: readonly Wanted[]

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
+import { parseEnvFile } from "../../lib/env-file.ts"
 import { describeScopes, withScopes } from "./config-scopes.ts"
-import { parseEnvFile } from "./env-file.ts"
 
 const secret = (key: string, value = "something") => ({ key, value, secret: true })
 const production = { file: "deploy/production.env" }

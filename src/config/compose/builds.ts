@@ -138,11 +138,7 @@ export function dockerfileFacts(commit: Commit, { tree }: Member, build: Compose
   const instructions = parseDockerfile(build.inline ?? commit.read(build.dockerfile) ?? "")
   const stages = stagesOf(instructions)
   const index = build.target === undefined ? stages.length - 1 : stages.findIndex(isNamed(build.target))
-  const exposed =
-    stages[index]?.instructions.flatMap(({ keyword, words }) => (keyword === "EXPOSE" ? words : [])) ?? []
-  return {
-    // The build's arguments come last, so that they replace the defaults.
-    baseImage: settingsOfStage([...instructions, ...args], index).base || undefined,
-    ports: exposed.flatMap((word) => (/^\d+(\/tcp)?$/.test(word) ? Number.parseInt(word, 10) : [])),
-  }
+  // The build's arguments come last, so that they replace the defaults.
+  const { base, ports } = settingsOfStage([...instructions, ...args], index)
+  return { baseImage: base || undefined, ports }
 }

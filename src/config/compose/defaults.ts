@@ -39,23 +39,24 @@ export const variablesOfBuild = ({ args, secrets = [], files = [] }: ComposeBuil
   ...[...secrets, ...files].flatMap((one) => ("key" in one ? one.key : [])),
 ]
 
-export function variablesOfContainer(container: ComposeContainer): readonly string[] {
+/** An assignment without a value takes that of its name, if there is one. */
+const templatesOfAll = (all: readonly Assignment[]): readonly Template[] =>
+  all.map(({ name, value }) => value ?? `\${${name}-}`)
+
+/** Everything in a container's definition that may refer to a variable. */
+export function templatesOf(container: ComposeContainer): readonly Template[] {
   const { entrypoint, command, user, workingFolder, hostname, health, mounts, envFiles, environment, build } =
     container
-  const templates: readonly (Template | undefined)[] = [
-    entrypoint,
-    command,
-    user,
-    workingFolder,
-    hostname,
-    health?.test,
-  ].flat()
   return [
-    ...templates.flatMap((template) => variablesIn(template ?? "")),
-    ...mounts.flatMap((mount) =>
-      mount.kind === "text" ? variablesIn(mount.text) : mount.kind === "value" ? mount.key : [],
-    ),
-    ...variablesOfAll([...envFiles.flatMap(({ entries = [] }) => entries), ...environment]),
-    ...(build ? variablesOfBuild(build) : []),
+    ...[entrypoint, command, user, workingFolder, hostname, health?.test].flatMap((one) => one ?? []),
+    ...mounts.flatMap((mount) => (mount.kind === "text" ? mount.text : [])),
+    ...templatesOfAll([...envFiles.flatMap(({ entries = [] }) => entries), ...environment]),
+    ...templatesOfAll(build?.args ?? []),
   ]
 }
+
+export const variablesOfContainer = (container: ComposeContainer): readonly string[] => [
+  ...templatesOf(container).flatMap(variablesIn),
+  ...container.mounts.flatMap((mount) => (mount.kind === "value" ? mount.key : [])),
+  ...(container.build ? variablesOfBuild(container.build) : []),
+]

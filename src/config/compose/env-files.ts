@@ -6,26 +6,16 @@ import { interpolate, type Value, type Variables } from "./interpolate.ts"
 export type Sources = {
   readonly files: readonly string[]
   readonly read: (path: string) => string | undefined
-  /** Finds the example of an env file. Only `init` uses examples; a release never does. */
-  readonly exampleOf?: (path: string) => string | undefined
 }
-
-export const noVariables: Variables = { set: new Map(), examples: new Map() }
 
 /** An ignored file holds a developer's real secrets, so the reader opens files only through this function. */
 export const readCommitted = (project: Sources, path: string): string | undefined =>
   project.files.includes(path) ? project.read(path) : undefined
 
-/** The variables for interpolation from these files and their examples. Those of `outer` take precedence. */
+/** The variables for interpolation from these files. Those of `outer` take precedence. */
 export function variablesIn(project: Sources, paths: readonly string[], outer: Variables): Variables {
-  const read = (files: readonly (string | undefined)[]) =>
-    files.flatMap((file) => (file ? [...readEnvFile(project, file, outer)] : []))
-  const withValues = (entries: readonly (readonly [string, Value])[]) =>
-    new Map(entries.filter(([name, { text }]) => text !== `\${${name}}`))
-  return {
-    set: withValues([...read(paths), ...outer.set]),
-    examples: withValues([...read(paths.map((path) => project.exampleOf?.(path))), ...outer.examples]),
-  }
+  const entries = [...paths.flatMap((path) => [...readEnvFile(project, path, outer)]), ...outer]
+  return new Map(entries.filter(([name, { text }]) => text !== `\${${name}}`))
 }
 
 const entry =
@@ -51,17 +41,12 @@ export function parseEnvFile(text: string, isRaw = false): readonly Assignment[]
 }
 
 /** The values of a committed file, with its variables replaced. */
-export function readEnvFile(
-  project: Sources,
-  from: string,
-  { set, examples }: Variables,
-  isRaw = false,
-): ReadonlyMap<string, Value> {
-  const [values, known] = [new Map<string, Value>(), new Map(set)]
-  for (const { name, value: template } of parseEnvFile(readCommitted(project, from) ?? "", isRaw)) {
-    const value = interpolate(template ?? `\${${name}}`, { set: known, examples }, from)
+export function readEnvFile(project: Sources, path: string, outer: Variables = new Map()): Variables {
+  const [values, known] = [new Map<string, Value>(), new Map(outer)]
+  for (const { name, value: template } of parseEnvFile(readCommitted(project, path) ?? "")) {
+    const value = interpolate(template ?? `\${${name}}`, known, path)
     values.set(name, value)
-    if (!set.has(name) && !value.unset.includes(name)) known.set(name, value)
+    if (!outer.has(name) && !value.unset.includes(name)) known.set(name, value)
   }
   return values
 }

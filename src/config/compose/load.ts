@@ -1,6 +1,5 @@
 import { posix } from "node:path"
-import { noVariables, readCommitted, type Sources, variablesIn } from "./env-files.ts"
-import type { Variables } from "./interpolate.ts"
+import { readCommitted, type Sources, variablesIn } from "./env-files.ts"
 import { inLongForm, merge } from "./merge.ts"
 import { isRemote, leavesProject, pathIn } from "./paths.ts"
 import {
@@ -20,8 +19,6 @@ import {
 /** Merged files whose variables are not replaced yet. */
 export type Merged = {
   readonly services: Map<string, Tree>
-  readonly volumes: Set<string>
-  readonly otherKeys: Set<string>
   /** The top-level keys besides `services`. `include` has only an entry that leads outside the project. */
   readonly sections: Map<string, Tree>
 }
@@ -30,35 +27,28 @@ type Loader = {
   readonly project: Sources
   readonly root: Origin
   readonly opened: string[]
-  /** Whether Compose needs only the opened files, and its output loses nothing that interpolation needs. */
-  suitsCompose: boolean
 }
 
 const maxOpened = 500
-const topLevel = /^(services|volumes|version|name|include|x-.*)$/
 const sections = /^(services|version|include|volumes|networks|secrets|configs|models|name)$/
 
 /** Follows the Compose specification for overriding files, `include` and `extends`. `given` overrides `.env`. */
 export function load(
   project: Sources,
   files: readonly string[],
-  given: Variables = noVariables,
-): Merged & Readonly<Loader> {
+  given: Readonly<Record<string, string>> = {},
+): Merged {
   const [file = ""] = files
   const folder = posix.dirname(file)
   const envFiles = [posix.join(folder, ".env")]
-  const root = { file, folder, variables: variablesIn(project, envFiles, given), envFiles: [envFiles] }
-  const loader: Loader = { project, root, opened: [], suitsCompose: true }
-  return { ...mergeFiles(loader, files, root, []), ...loader }
+  const outer = new Map(Object.entries(given).map(([name, text]) => [name, { text, unset: [] }]))
+  const root = { file, folder, variables: variablesIn(project, envFiles, outer), envFiles: [envFiles] }
+  return mergeFiles({ project, root, opened: [] }, files, root, [])
 }
 
 /** Reads one document that has neither `include` nor `extends`. */
-export const flat = (document: Tree): Merged => ({
+const flat = (document: Tree): Merged => ({
   services: servicesIn(document),
-  volumes: new Set(entriesOf(at(document, "volumes")).map(([name]) => name)),
-  otherKeys: new Set(
-    isVersion1(document) ? [] : [...mappingOf(document).keys()].filter((key) => !topLevel.test(key)),
-  ),
   sections: new Map(
     isVersion1(document)
       ? []
@@ -94,12 +84,10 @@ function included(loader: Loader, entry: Tree, parents: readonly string[]): Merg
   const paths = itemsOf(long ? at(long, "path") : entry)
   const files = paths.flatMap((path) => fileAt(loader, path) ?? [])
   const [file] = files
-  if (!file || files.length < paths.length)
-    return { ...empty(), otherKeys: new Set(["include"]), sections: new Map([["include", entry]]) }
+  if (!file || files.length < paths.length) return { ...empty(), sections: new Map([["include", entry]]) }
   if (files.some((one) => parents.includes(one)))
     wrong(entry, "that file includes this one; remove one of the includes")
   const [directory, envFiles] = [at(long, "project_directory"), itemsOf(at(long, "env_file")).map(pathIn)]
-  if (directory || envFiles.length > 0) loader.suitsCompose = false
   const folder = directory ? pathIn(directory) : posix.dirname(file)
   const sources = envFiles.length > 0 ? envFiles : [posix.join(folder, ".env")]
   const variables = variablesIn(loader.project, sources, entry.origin.variables)
@@ -141,10 +129,7 @@ function extended(
 /** Undefined for a file that is remote or outside the project, or whose path has an unset variable. */
 function fileAt(loader: Loader, reference: Tree): string | undefined {
   const file = pathIn(reference)
-  if (isRemote(textIn(reference)) || leavesProject(file) || file.includes("${")) {
-    loader.suitsCompose = false
-    return undefined
-  }
+  if (isRemote(textIn(reference)) || leavesProject(file) || file.includes("${")) return undefined
   return loader.project.files.includes(file)
     ? file
     : wrong(reference, `${file} is missing or ignored by git; commit it`)
@@ -158,8 +143,6 @@ function open(loader: Loader, origin: Origin): readonly Tree[] {
     )
   if (loader.opened.push(origin.file) > maxOpened)
     throw new Mistake(`${loader.root.file} includes or extends files more than ${maxOpened} times; use fewer`)
-  // Compose's output does not say which folder a path with a variable, or the variable's .env file, belongs to.
-  if (origin.folder !== loader.root.folder && /\$[{\w]/.test(text)) loader.suitsCompose = false
   return parseTrees(text, origin)
 }
 
@@ -175,17 +158,10 @@ function servicesIn(document: Tree): Map<string, Tree> {
   return new Map(services.map(([name, service]) => [name, inLongForm(service)]))
 }
 
-const empty = (): Merged => ({
-  services: new Map(),
-  volumes: new Set(),
-  otherKeys: new Set(),
-  sections: new Map(),
-})
+const empty = (): Merged => ({ services: new Map(), sections: new Map() })
 
 function add(all: Merged, more: Merged): void {
   for (const [name, service] of more.services) all.services.set(name, merge(all.services.get(name), service))
-  for (const name of more.volumes) all.volumes.add(name)
-  for (const key of more.otherKeys) all.otherKeys.add(key)
   for (const [key, section] of more.sections)
     all.sections.set(key, merge(all.sections.get(key), section, key))
 }

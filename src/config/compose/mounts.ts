@@ -14,7 +14,7 @@ import { Mistake, wrong } from "./yaml-tree.ts"
 type Places = { readonly data: ReadonlyMap<string, Use>; readonly group: ReadonlyMap<string, Use> }
 
 const maxUses = 500
-const settingsFolders = ["/etc", "/usr/local/etc", "/docker-entrypoint-initdb.d"]
+export const settingsFolders = ["/etc", "/usr/local/etc", "/docker-entrypoint-initdb.d"]
 
 /** By the name of the service. `contexts`: the folders from which images are built. */
 export function mountsOf(
@@ -107,7 +107,7 @@ const isInCode = ({ member, target }: Use, uses: readonly Use[]): boolean =>
       restOf(target, outer.target),
   )
 
-const looksLikeFile = (path: string): boolean =>
+export const looksLikeFile = (path: string): boolean =>
   /[^/]\.(?!d$)[A-Za-z]\w{0,9}$|(^|\/)(\.env|\.htpasswd|\.npmrc|[A-Z]\w+file)$/.test(path)
 
 /** The nearest place above it decides between data and a group's volume. Nested data is part of the outermost folder. */
@@ -157,6 +157,8 @@ function commitMount(
       `${path} is outside the commit, and nothing of the server is mounted; use a named volume or a committed path, or add "data: [${target}]" ${under} for a new, empty data folder`,
     )
   if (kind === "absent") {
+    if (/(^|\/)\.env(\.[\w.-]+)?$/.test(path) && member.role !== "service")
+      return { ...common, kind: "variables" }
     if (!isReadOnly)
       wrong(
         tree,

@@ -7,8 +7,7 @@ import { didYouMean } from "../problem.ts"
 import type { File } from "../schema.ts"
 import { checkSectionKeys, checkServiceKeys } from "./check-keys.ts"
 import { type Commit, commitBelow } from "./commit.ts"
-import type { Value } from "./interpolate.ts"
-import { load } from "./load.ts"
+import { load, type Merged } from "./load.ts"
 import { foldersAbove } from "./paths.ts"
 import type { Member, Product } from "./product.ts"
 import type { Report } from "./report.ts"
@@ -27,13 +26,8 @@ export function openProduct(yaml: Yaml, file: File, files: CommitFiles, report: 
   const paths = file.compose?.files?.map((path) => posix.normalize(path)) ?? [
     usualFile(commit, layout.folder),
   ]
-  const loadAs = (name: string): ReturnType<typeof load> => {
-    const given = Object.entries({ COMPOSE_PROJECT_NAME: name, ...file.build?.env })
-    const set = new Map(
-      given.map(([key, text]): [string, Value] => [key, { text, unset: [], from: yaml.file }]),
-    )
-    return load(commit, paths, { set, examples: new Map() })
-  }
+  const loadAs = (name: string): Merged =>
+    load(commit, paths, { COMPOSE_PROJECT_NAME: name, ...file.build?.env })
   const first = loadAs(file.app)
   const written = first.sections.get("name")
   const name = written?.kind === "text" && valueIn(written).unset.length === 0 ? textIn(written) : file.app
@@ -47,7 +41,15 @@ export function openProduct(yaml: Yaml, file: File, files: CommitFiles, report: 
     )
   else if (services.size === 0)
     throw new Mistake(`${paths[0]} has no services; add them below the key services`)
-  const product = { name, commit, services, sections, report, members: membersOf(yaml, file, services) }
+  const product = {
+    name,
+    files: paths,
+    commit,
+    services,
+    sections,
+    report,
+    members: membersOf(yaml, file, services),
+  }
   checkKeys(product)
   return product
 }

@@ -45,6 +45,7 @@ export type ComposePolicy = {
   readonly services: readonly ServicePolicy[]
   readonly workers: readonly ProcessPolicy[]
   readonly ignored: readonly string[]
+  readonly files: readonly string[]
 }
 
 type Part = Listener & { readonly baseImage: string | undefined }
@@ -121,6 +122,7 @@ function policyOf(product: Product, file: File, pins: Pins): ComposePolicy | und
     services,
     workers,
     ignored: [...report.ignored],
+    files: product.files,
   }
 }
 

@@ -16,6 +16,7 @@ export type Member = {
 export type Product = {
   /** The value of COMPOSE_PROJECT_NAME. */
   readonly name: string
+  readonly files: readonly string[]
   readonly commit: Commit
   /** Also those that do not run. */
   readonly services: ReadonlyMap<string, Tree>

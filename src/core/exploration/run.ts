@@ -61,6 +61,8 @@ export type SeenRequest = {
   readonly isPage: boolean
   /** 0: there was no response. */
   readonly status: number
+  /** A script has requested it, and the response is a page. */
+  readonly isHtml?: true
 }
 
 /** `marker`: a word that occurs nowhere else, by which the value is found again. */
@@ -123,6 +125,8 @@ export type Run = {
   /** The keys of all controls that it met. */
   readonly controls: readonly string[]
   readonly blockedHosts: readonly string[]
+  /** The origins other than the site's from which its scripts have requested data. */
+  readonly otherOrigins?: readonly string[] | undefined
   /** The searches that have found another way to their control. */
   readonly otherWays: readonly Search[]
   readonly isOutOfTime: boolean

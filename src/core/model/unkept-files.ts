@@ -1,7 +1,12 @@
 import type { AppName, InstanceId } from "./ids.ts"
 
-/** An absolute path in a container that belongs in `run.data`. */
-export type LayerData = { readonly path: string; readonly isFile: boolean; readonly isDatabase: boolean }
+/** An absolute path in a container that belongs in `run.data`. `service`: the container, in a group. */
+export type LayerData = {
+  readonly path: string
+  readonly isFile: boolean
+  readonly isDatabase: boolean
+  readonly service?: string
+}
 
 /** Files that may be users', in the private layer of an instance. */
 export type UnkeptFiles = {

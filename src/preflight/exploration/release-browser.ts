@@ -1,20 +1,13 @@
-import { once } from "node:events"
-import { mkdir } from "node:fs/promises"
-import { type AddressInfo, connect } from "node:net"
 import { join } from "node:path"
-import { createServer } from "node:tls"
-import { processSandbox } from "../../agent/jobs/confine.ts"
-import { selfSigned } from "../../agent/trust/certificate.ts"
-import { type BrowserEnvironment, runBrowser } from "../../browser/run-browser.ts"
+import type { BrowserEnvironment } from "../../browser/run-browser.ts"
 import type { RecordRequest, ReplayRequest, Site } from "../../browser/runner/protocol.ts"
 import type { Recording, Replay } from "../../core/exploration/run.ts"
 import { recordingTime } from "../../core/exploration/spec.ts"
 import type { ExplorationSpec, ExploredRelease } from "../../core/model/exploration.ts"
-import { toolPath } from "../../installation/folders.ts"
 import { throwawayFolder } from "../throwaway/folder.ts"
-import { splice } from "../throwaway/gateway.ts"
 import { lendArtifact, type ServerAccess } from "../throwaway/lend-artifact.ts"
 import { openThrowaway } from "../throwaway/throwaway.ts"
+import { browse } from "./browse.ts"
 import { servicesOf, startRelease } from "./start-release.ts"
 
 export type ReleaseBrowserOptions = Pick<BrowserEnvironment, "priority" | "signal"> & ServerAccess
@@ -55,7 +48,7 @@ export class ReleaseBrowser implements AsyncDisposable {
     release: NamedRelease,
     timeFactor: number,
     requestFor: (site: Site) => Request,
-  ): ReturnType<typeof runBrowser<Request>> {
+  ): ReturnType<typeof browse<Request>> {
     const { dir } = this.#folder
     const { artifactsIn, engine, hidden, priority, signal } = this.#options
     const { services, account, paths, allow } = this.#settings
@@ -74,30 +67,9 @@ export class ReleaseBrowser implements AsyncDisposable {
       services: services.map((name) => ({ name })),
     })
     const started = await startRelease(throwaway, release, { dir, url: this.#settings.url, signal })
-    await using front = started.url.startsWith("https:") ? await withTls(started.address) : undefined
+    const site = { ...started, paths: [...new Set(["/", ...paths])], today: this.#today, account, allow }
     const timeLimitMs = recordingTime(this.#settings) * timeFactor
-    const site: Site = {
-      url: started.url,
-      address: front ? `127.0.0.1:${(front.address() as AddressInfo).port}` : started.address,
-      paths: [...new Set(["/", ...paths])],
-      today: this.#today,
-      account,
-      allow,
-      timeLimitMs,
-    }
-    const { workspace } = this
-    await mkdir(workspace, { recursive: true })
-    // The step that is under way at the time limit may wait for a response.
-    const timeout = timeLimitMs + 120_000
-    return await runBrowser(requestFor(site), {
-      sandbox: processSandbox,
-      path: toolPath(),
-      workspace,
-      timeout,
-      priority,
-      log: () => undefined,
-      signal,
-    })
+    return await browse({ ...site, timeLimitMs }, requestFor, { workspace: this.workspace, priority, signal })
   }
 
   [Symbol.asyncDispose](): PromiseLike<void> {
@@ -119,13 +91,4 @@ function checked(recording: Recording, { name }: NamedRelease): Recording {
   const problem =
     status >= 400 ? `returns ${status}` : status >= 300 ? "redirects to another site" : "is blank"
   throw new Error(`the first page of ${name} ${problem}; check explore.env, explore.url and explore.paths`)
-}
-
-/** Ends TLS in front of an address, as a router would. */
-async function withTls(address: string): Promise<ReturnType<typeof createServer>> {
-  const server = createServer(await selfSigned(), (client) =>
-    splice(client, connect(Number(address.split(":")[1]), "127.0.0.1")),
-  )
-  await once(server.listen(0, "127.0.0.1"), "listening")
-  return server
 }

@@ -55,6 +55,8 @@ export type ThrowawayOptions = {
   readonly readable?: readonly string[] | undefined
   /** Groups get stand-ins for their missing values. Otherwise those are empty, as in a region. */
   readonly lacksConfiguration?: true | undefined
+  /** Groups can reach the network, and this machine. */
+  readonly hasNetwork?: boolean | undefined
   /** Ends the download of an image. */
   readonly signal?: AbortSignal | undefined
 }
@@ -223,7 +225,7 @@ export class Environment {
     // The cleaner must know the engine before a group has anything in it.
     await writeFile(join(dir, engineFile), socket)
     const isolation = new GroupIsolation(
-      { ...this.#place, shared: this.#shared },
+      { ...this.#place, shared: this.#shared, hasNetwork: this.#options.hasNetwork },
       declared,
       this.#options.services.length > 0,
       this.#options.lacksConfiguration ? standInsFor(declared) : undefined,
@@ -285,6 +287,8 @@ export class Environment {
       forget: (id) => compute.forget(id),
       healthCommand: async (id) => compute.healthCommand?.(id),
       listeners: async (id) => compute.listeners?.(id),
+      containerAtFault: (id) => compute.containerAtFault?.(id),
+      startedUp: (id) => compute.startedUp?.(id),
       layer: async (id) => compute.layer?.(id),
       list: async (signal) =>
         Promise.all(

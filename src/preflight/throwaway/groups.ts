@@ -18,7 +18,12 @@ import { ThrowawayUnavailable } from "./unavailable.ts"
 type Isolation = NonNullable<GroupParts["isolation"]>
 type Group = Parameters<Isolation["connect"]>[0]
 type Gateway = { readonly names: readonly string[]; readonly routes: readonly Route[] }
-type Place = { readonly dir: string; readonly engine: string; readonly shared: string }
+type Place = {
+  readonly dir: string
+  readonly engine: string
+  readonly shared: string
+  readonly hasNetwork?: boolean | undefined
+}
 
 const startTimeoutMs = 60_000
 /** The name of the gateway with the servers that stand in for external ones. */
@@ -26,6 +31,7 @@ const standInHost = "immunity-stand-ins"
 
 export class GroupIsolation implements Isolation {
   readonly standIn: Isolation["standIn"]
+  readonly hasNetwork: Isolation["hasNetwork"]
   /** The loopback address of a stand-in would lead to the container itself. */
   readonly redirect = (value: string): string => value.replaceAll(serviceHost, standInHost)
   /** By instance: the socket of the gateway behind which it runs, and its port. */
@@ -43,6 +49,7 @@ export class GroupIsolation implements Isolation {
     standIn: Isolation["standIn"],
   ) {
     this.standIn = standIn
+    this.hasNetwork = place.hasNetwork
     this.#place = place
     this.#engine = groupEngine(place.engine, keyIn(place.dir))
     this.#gateways = gatewaysFor(declared, hasStandIns)

@@ -138,10 +138,10 @@ async function image(
     )
   const tree = await parts.artifacts.add(output)
   const { commit, origin, network, priority, variables, secrets, target, onStep } = containerSpec
-  const { fresh, cacheSince } = containerSpec
+  const { fresh, cacheSince, trial } = containerSpec
   const spec = { context: output, dockerfile, commit, origin, network, priority, variables, secrets }
   const digest = await containers.build(
-    { ...spec, target, fresh, cacheSince, onStep, loginFor: parts.registry?.loginForBase },
+    { ...spec, target, fresh, cacheSince, trial, onStep, loginFor: parts.registry?.loginForBase },
     log,
     signal,
   )

@@ -4,7 +4,7 @@ import { lstat, readFile, realpath, rm, writeFile } from "node:fs/promises"
 import { basename, dirname, join, relative } from "node:path"
 import { canonicalJson } from "../../core/model/canonical-json.ts"
 import { type ComposeBuild, type ComposeImage, containerFolder } from "../../core/model/compose/model.ts"
-import { assigned, type ComposeValues, lookupFor } from "../../core/model/compose/values.ts"
+import { assigned, type ComposeValues, lookupFor, overridesFor } from "../../core/model/compose/values.ts"
 import type { Digest } from "../../core/model/ids.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { isWithin } from "../../lib/file-trees.ts"
@@ -65,7 +65,9 @@ export async function buildGroup(
         await containers.removeImage(image, AbortSignal.timeout(60_000)).catch(() => undefined)
   })
   for (const source of spec.images) {
-    const key = canonicalJson(source.build ? [source.build, source.defaults] : source.image)
+    const key = canonicalJson(
+      source.build ? [source.build, source.defaults, overridesFor(source.name, job.values)] : source.image,
+    )
     const digest =
       byDefinition.get(key) ??
       (await imageOf(source, job).catch((error: unknown) => {
@@ -118,6 +120,7 @@ export async function buildGroup(
 function hostsIn(images: readonly ComposeImage[], values: ComposeValues): readonly string[] {
   const texts = images.flatMap((service) => [
     ...assigned(service.build?.args ?? [], lookupFor(service, values).lookup).map(([, value]) => value),
+    ...Object.values(overridesFor(service.name, values)),
     ...(service.build?.files ?? []).map(({ key }) => values[key] ?? ""),
   ])
   return [
@@ -136,9 +139,10 @@ async function imageOf(service: ComposeImage, job: Job): Promise<Digest> {
   const note = (text: string): void => log(Buffer.from(`immunity: ${text}\n`))
   note(build ? `building ${name}` : `using ${image} for ${name}`)
   const loginFor = parts.registry?.loginForBase
+  spec.onStep?.(build ? `Building ${name}` : `Getting ${image}`)
   if (!build) return parts.containers.adopt(image, { fresh: spec.fresh, loginFor }, signal)
   const { lookup, unset } = lookupFor(service, job.values)
-  const variables = Object.fromEntries(assigned(build.args, lookup))
+  const variables = { ...Object.fromEntries(assigned(build.args, lookup)), ...overridesFor(name, job.values) }
   if (unset.size > 0)
     throw new Error(
       `its build arguments use ${[...unset].join(", ")}, which must have one value for all regions; set each, if only to an empty value, with immunity config set and without --region, and then push a commit`,
@@ -160,6 +164,7 @@ async function imageOf(service: ComposeImage, job: Job): Promise<Digest> {
     network: build.network ?? spec.network,
     // A label with the commit would make every image new, although most commits change only one.
     isUnlabelled: true,
+    trial: spec.trial && { ...spec.trial, name: `${spec.trial.name}.${name}` },
   }
   return await parts.containers.build(request, log, signal)
 }

@@ -6,8 +6,22 @@ import { Readable } from "node:stream"
 import { text } from "node:stream/consumers"
 import { type IgnoreRules, parseDockerignore } from "./dockerignore.ts"
 
-/** The paths that `docker build` would send. Docker leaves `.dockerignore` to its client. */
+/** They are written after the trial of `init`, and would keep every layer after `COPY . .` from being reused. */
+const ownFile = /(^|\/)(immunity\.yaml|\.immunity\.schema\.json)$/
+
+/** The paths that `docker build` would send, without Immunity's own files unless the Dockerfile names one. */
 export async function contextPaths(
+  folder: string,
+  dockerfile: string,
+  isPodman: boolean,
+): Promise<readonly string[]> {
+  const paths = await pathsForDocker(folder, dockerfile, isPodman)
+  const isWanted = /immunity\.(yaml|schema)/.test(await readFile(join(folder, dockerfile), "utf8"))
+  return isWanted ? paths : paths.filter((path) => !ownFile.test(path))
+}
+
+/** Docker leaves `.dockerignore` to its client. */
+async function pathsForDocker(
   folder: string,
   dockerfile: string,
   isPodman: boolean,

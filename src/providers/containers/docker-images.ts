@@ -3,7 +3,7 @@ import type { Readable } from "node:stream"
 import type { Static } from "typebox"
 import type { Digest } from "../../core/model/ids.ts"
 import { errorText } from "../../lib/error-text.ts"
-import type { ImageSpec, RegistryCopy, RegistryLogin } from "../../ports/containers.ts"
+import type { ImageSpec, RegistryCopy, RegistryLogin, TrialImage } from "../../ports/containers.ts"
 import { BuildLine, digestOf, InspectedImage, isImageReference, ListedImages, read } from "./api-schemas.ts"
 import { pullBaseImages } from "./base-images.ts"
 import { buildImage } from "./build.ts"
@@ -44,7 +44,15 @@ export class DockerImages {
   async build(spec: ImageSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Digest> {
     const digest = await buildImage(this.api.socket, spec, log, signal)
     await this.#name(digest, signal)
+    if (spec.trial) await this.#replaceTrialImage(spec.trial, digest, signal)
     return digest
+  }
+
+  async #replaceTrialImage({ name, isKept }: TrialImage, digest: Digest, signal: AbortSignal): Promise<void> {
+    const query = { repo: trialRepository, tag: name }
+    if (await this.meaning(`${query.repo}:${name}`, signal))
+      await this.api.send({ method: "DELETE", path: `/images/${query.repo}:${name}`, signal }, [404, 409])
+    if (isKept) await this.api.send({ method: "POST", path: `/images/${digest}/tag`, query, signal })
   }
 
   async adopt(
@@ -219,6 +227,9 @@ export class DockerImages {
     return this.api.find(InspectedImage, { method: "GET", path: `/images/${reference}/json`, signal })
   }
 }
+
+/** It is named like those of releases, which no other application's build may read. */
+const trialRepository = "localhost/immunity-000000000000-trial"
 
 /** A tag has at most 128 characters. */
 const nameOfOther = (digest: Digest, called: Digest): string =>

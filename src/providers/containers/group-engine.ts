@@ -59,7 +59,7 @@ class DockerGroups extends DockerImages implements GroupEngine {
   }
 
   async createNetwork(group: GroupPlace, signal: AbortSignal): Promise<void> {
-    const { network: Name, isIsolated = false } = group
+    const [Name, isIsolated] = [group.network, isOffline(group)]
     if (await this.api.find(Network, { method: "GET", path: `/networks/${Name}`, signal })) return
     let problem: unknown = "every subnet overlaps a route of this machine"
     for (const Subnet of [...freeSubnets()].slice(0, maxSubnetsTried)) {
@@ -103,7 +103,8 @@ class DockerGroups extends DockerImages implements GroupEngine {
         HostConfig: {
           ...body.HostConfig,
           ...(session && { Init: true, LogConfig: { Type: "none" } }),
-          ...(group.isIsolated && { Dns: [noResolver], OomScoreAdj: firstVictimScore }),
+          ...(group.isIsolated && { OomScoreAdj: firstVictimScore }),
+          ...(isOffline(group) && { Dns: [noResolver] }),
           NetworkMode: group.network,
           PortBindings: port && { [port]: [{ HostIp: this.#host, HostPort: "" }] },
           Binds: mounts.flatMap((mount) => (mount.kind === "path" ? bindOf(mount) : [])),
@@ -238,3 +239,5 @@ class DockerGroups extends DockerImages implements GroupEngine {
 /** With SELinux, z lets all containers with the mount use it. This machine's own programs must keep their labels. */
 const bindOf = ({ source, target, isReadOnly }: Extract<MemberMount, { kind: "path" }>): string =>
   `${source}:${target}:${isReadOnly ? "ro" : "rw"}${target.startsWith("/.throwaway/") ? "" : ",z"}`
+
+const isOffline = ({ isIsolated = false, hasNetwork }: GroupPlace): boolean => isIsolated && !hasNetwork

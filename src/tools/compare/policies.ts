@@ -10,6 +10,7 @@ import { filesAt, workingFiles } from "../../lib/commit-files.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import type { CommitFiles } from "../../ports/source.ts"
 import { describeProject } from "../init/describe-project.ts"
+import { verdictLines } from "../init/verdict.ts"
 import { type Commit, fileAt } from "./commits.ts"
 
 const fileName = "immunity.yaml"
@@ -50,12 +51,13 @@ async function policyByTrial(): Promise<Policy> {
     `There is no ${fileName}, so a trial run finds out how to build and start the project.\n`,
   )
   const from = (await engineSocket()) === undefined ? "source" : undefined
-  const { file, works, verdict } = await describeProject({ trial: true, from }, "assume")
-  if (works) return policyIn(file, fileName, () => workingFiles(fileName))
+  const { file, verdict } = await describeProject({ trial: true, from, api: true, exploration: "assume" })
+  if (verdict?.kind === "works" || verdict?.kind === "unconfirmed")
+    return policyIn(file, fileName, () => workingFiles(fileName))
   throw new Stop(
     exit.undecided,
     [
-      ...verdict,
+      ...(verdict ? verdictLines(verdict) : []),
       "Nothing was compared, because the project did not start. Run immunity init, correct the file, and try again.",
     ].join("\n"),
   )

@@ -8,52 +8,58 @@ import { engineSocket } from "../../installation/local-providers.ts"
 import { workingFiles } from "../../lib/commit-files.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { familyOf } from "../../preflight/throwaway/declared-services.ts"
-import type { Description, InitOptions } from "./describe-project.ts"
+import { checkProduct } from "./compose/check-product.ts"
+import { composeCandidates } from "./compose/files.ts"
+import type { InitOptions, Report } from "./description.ts"
+import { leftOutOfPlan } from "./left-out.ts"
 import { type Plan, type ServiceUse, union } from "./plan.ts"
 import { productionValues } from "./production-env.ts"
 import { type Project, projectIn } from "./project.ts"
+import { reportOn } from "./report.ts"
 import { buildText, commandText } from "./shell-text.ts"
 import { chooseByTrial } from "./trial/choice.ts"
-import type { TrialOptions } from "./trial/trial.ts"
 import { catalogOf } from "./variables/catalog.ts"
 import { scopeOf } from "./variables/configuration.ts"
 import { servicesOf } from "./variables/connections.ts"
 import { declarationsOf } from "./variables/declarations.ts"
+import { ownAddressOf } from "./variables/own-address.ts"
 import { expectedVariables } from "./variables/settings.ts"
 
 const file = "immunity.yaml"
 
 /** Tries the working folder's immunity.yaml as it is, with the values of production.env. */
-export async function checkFile(
-  { trialNetwork }: InitOptions,
-  exploration: TrialOptions["exploration"],
-): Promise<Omit<Description, "file">> {
+export async function checkFile(options: InitOptions): Promise<Report> {
   if (!existsSync(file)) throw new Stop(exit.usage, `${file} does not exist; create it with: immunity init`)
   const text = decodeText(readFileSync(file))
   const read = readPolicy(text, { file, files: () => workingFiles(file) })
   if ("problems" in read) throw new Stop(exit.config, printProblems(read.problems, text))
   const { policy } = read
-  if (policy.run.compose)
-    throw new Stop(
-      exit.usage,
-      `init --check cannot try a file with compose; check it with: immunity validate`,
-    )
-  const folder = resolve(policy.build.root ?? ".")
-  const [project, values] = [projectIn(folder), productionValues()]
+  const { app, build, regions } = policy
+  const folder = resolve(build.root ?? ".")
+  const [project, values, engine] = [projectIn(folder), productionValues(), await engineSocket()]
+  const { listen = "80", hosts = [] } = regions.at(-1) ?? {}
+  const address = ownAddressOf(
+    hosts.find((name) => !name.startsWith("*")),
+    Number(listen.split(":").at(-1)) || 80,
+  )
+  if (read.composeFiles) {
+    const warnings = read.warnings.flatMap(({ code, message }) => (code === "C315" ? message : []))
+    return checkProduct({ policy, warnings, files: read.composeFiles, project, address, engine }, options)
+  }
   const plan = planOf(policy, project, Object.keys(values))
-  const choice = await chooseByTrial(plan, {
-    app: policy.app,
+  const { services = [] } =
+    composeCandidates(projectIn("."), [], () => true).find(({ unfitBecause }) => !unfitBecause) ?? {}
+  const place = {
+    app,
     folder,
     project,
+    engine,
+    address,
     policyOf: () => policy,
-    engine: await engineSocket(),
-    isIsolated: !trialNetwork,
-    exploration,
     existing: { values, linesOf },
-  })
-  const { listen = "", hosts = [] } = policy.regions.at(-1) ?? {}
-  const [port, host] = [Number(listen.split(":").at(-1)), hosts.find((name) => !name.startsWith("*"))]
-  return { ...choice, app: policy.app, own: projectIn("."), project, port, host, choices: [] }
+  }
+  const choice = await chooseByTrial({ ...plan, leftOut: leftOutOfPlan(plan, services) }, place, options)
+  return reportOn(choice, { app, own: projectIn("."), project, address, isNew: false })
 }
 
 /** `configured`: the names in production.env. */
@@ -83,6 +89,7 @@ function planOf(
     data: run.data,
     dataFiles: run.dataFiles,
     writable: run.writable,
+    paths: regions.at(-1)?.paths?.map(({ prefix }) => ({ prefix, strip: false, file })),
     notes: [],
   }
   const scope = scopeOf(project, plan)
@@ -93,7 +100,7 @@ function planOf(
       ? []
       : {
           name,
-          declaredAs: { name: service.name, engine: name },
+          declaredAs: service.name,
           variables: variables.map(([key, template]) => ({ name: key, part: "url", template })),
         }
   })

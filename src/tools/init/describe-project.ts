@@ -3,68 +3,74 @@ import { findBrowser } from "../../browser/find-browser.ts"
 import { readPolicy } from "../../config/read-policy.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { engineSocket } from "../../installation/local-providers.ts"
-import { hasTerminal } from "../../lib/terminal.ts"
+import { buildFeatures } from "../../providers/containers/build-features.ts"
+import { EngineApi } from "../../providers/containers/engine-api.ts"
 import { buildRootOf } from "./build-root.ts"
-import { installedCompose } from "./compose/read.ts"
+import { describeProduct } from "./compose/describe-product.ts"
+import { repositoryNames } from "./compose/own-images.ts"
 import { copiedData } from "./copied-data.ts"
 import { fromSource, planOf } from "./declared-plan.ts"
+import type { Description, InitOptions } from "./description.ts"
 import { withoutGuess } from "./detect.ts"
 import { pathNotes, siblingApplication } from "./forwarded-paths.ts"
 import { freePair } from "./free-addresses.ts"
 import { packageProblem } from "./package-json.ts"
-import { pipelineFile, type Settings } from "./pipeline-file.ts"
+import { pipelineFile } from "./pipeline-file.ts"
 import type { Plan } from "./plan.ts"
 import { git, type Project, projectIn } from "./project.ts"
-import { type Flag, Questions, refusal } from "./questions.ts"
+import { askText, Questions, refusal } from "./questions.ts"
+import { reportOn } from "./report.ts"
 import { engineFor } from "./service-engine.ts"
-import { type Choice, chooseByTrial } from "./trial/choice.ts"
-import type { TrialOptions } from "./trial/trial.ts"
-
-export type InitOptions = Readonly<Partial<Record<Flag, string>>> & {
-  readonly app?: string
-  readonly host?: Settings["host"]
-  readonly notify?: Settings["notify"]
-  readonly start?: string
-  readonly test?: string
-  readonly build?: string
-  readonly services?: boolean
-  readonly trial: boolean
-  readonly trialNetwork?: boolean
-}
-
-/** `own` is the working folder, and `project` the root of its build. `file` is the text of immunity.yaml. */
-export type Description = Choice & {
-  readonly app: string
-  readonly own: Project
-  readonly project: Project
-  readonly file: string
-  /** The port and the domain of production. */
-  readonly port: number
-  readonly host: string | undefined
-  /** The questions that a guess has answered. */
-  readonly choices: readonly string[]
-}
+import { chooseByTrial } from "./trial/choice.ts"
+import { ownAddressOf } from "./variables/own-address.ts"
 
 /** Finds out how to run the project in the working folder. */
-export async function describeProject(
-  options: InitOptions,
-  exploration: TrialOptions["exploration"],
-): Promise<Description> {
+export async function describeProject(options: InitOptions): Promise<Description> {
   const own = projectIn(".")
   const problem = packageProblem(own)
   if (problem !== undefined)
     throw refusal(`package.json is not valid JSON: ${problem}. Correct it and run immunity init again`)
   const { project = own, root, folder } = buildRootOf(process.cwd()) ?? {}
   const app = options.app ?? nameOf(own)
+  const [ports, engine] = [await freePair(app), await engineSocket()]
+  const questions = new Questions(options, options.askForHost !== undefined)
+  const names = repositoryNames(project, [
+    app,
+    basename(resolve(root ?? ".")),
+    git("config", "remote.origin.url") ?? "",
+  ])
+  const circumstances = {
+    ask: questions.ask,
+    names,
+    hasEngine: engine !== undefined,
+    folder,
+    noComposeBecause: await whyNoCompose(options, engine),
+  }
+  let declared = await planOf(project, { ...circumstances, start: options.start })
+  const start =
+    !declared &&
+    questions.hasTerminal &&
+    (await askText("Which command starts the application? It must listen on $PORT."))
+  if (start) declared = await planOf(project, { ...circumstances, start })
+  if (declared && "unfitBecause" in declared) {
+    questions.refuseUnusedFlags(["database"], declared.files.join(" and "))
+    return describeProduct(declared, { app, ports, project, root, names, engine, questions }, options)
+  }
+  questions.refuseUnusedFlags(
+    ["service", "dockerfile", "database", "role", "release"],
+    declared?.by || fromSource,
+  )
+  const host = options.host ?? (options.isOnServer ? await options.askForHost?.(undefined) : undefined)
+  const { notify, test } = options
   const settings = {
     app,
-    host: options.host,
-    notify: options.notify,
-    test: options.test,
-    config: "env",
+    host,
+    notify,
+    test,
     engineFor,
+    ports,
+    config: "env",
     keepFor: "1h",
-    ports: await freePair(app),
     sibling: siblingApplication(own.read),
   } as const
   const hasBrowser = "executable" in findBrowser()
@@ -82,59 +88,48 @@ export async function describeProject(
     const read = readPolicy(fileOf(plan), { file: "immunity.yaml" })
     return "problems" in read ? (read.problems[0]?.message ?? "") : read.policy
   }
-  const engine = await engineSocket()
-  const questions = new Questions(options, hasTerminal())
-  const planWith = (start: string | undefined): Promise<Plan | undefined> =>
-    planOf(project, {
-      ask: questions.ask,
-      names: [app, basename(resolve(root ?? ".")), git("config", "remote.origin.url") ?? ""],
-      hasEngine: engine !== undefined,
-      resolve: installedCompose(resolve(root ?? ".")),
-      start,
-      folder,
-    })
-  let declared = await planWith(options.start)
-  const start = !declared && (await questions.askForStart())
-  if (start) declared = await planWith(start)
-  questions.refuseUnusedFlags(declared?.by || fromSource)
-  const plan = withFlags(declared ? { ...declared, root } : withoutGuess(own), options)
-  const invalid = policyOf(plan)
+  const first = withFlags(declared ? { ...declared, root } : withoutGuess(own), options)
+  const invalid = policyOf(first)
   if (typeof invalid === "string") throw refusal(`the file would be invalid: ${invalid}`)
-  const isIsolated = !options.trialNetwork
-  const trial = { app, folder: resolve(root ?? "."), project, policyOf, engine, isIsolated, exploration }
-  const choice = declared && options.trial ? await chooseByTrial(plan, trial) : { plan, verdict: [] }
-  const [file, { choices }] = [fileOf(choice.plan), questions]
-  const notes = [...choice.plan.notes, ...pathNotes(choice.plan, app, settings.sibling)]
+  const address = ownAddressOf(host, ports[1])
+  const trial = { app, folder: resolve(root ?? "."), project, policyOf, engine, address }
+  const choice =
+    declared && options.trial
+      ? await chooseByTrial(first, trial, options)
+      : { plan: first, verdict: undefined, remarks: [] }
+  const plan = {
+    ...choice.plan,
+    notes: [...choice.plan.notes, ...pathNotes(choice.plan, app, settings.sibling)],
+  }
   return {
-    ...choice,
-    plan: { ...choice.plan, notes },
-    app,
-    own,
-    project,
-    file,
-    choices,
-    port: settings.ports[1],
-    host: options.host,
+    ...reportOn({ ...choice, plan }, { app, own, project, address, given: options.set, isNew: true }),
+    file: fileOf(plan),
+    by: plan.by,
+    choices: questions.choices,
   }
 }
 
-function withFlags(plan: Plan, { build, services }: InitOptions): Plan {
-  const notes = (plan.imageServices ?? []).map(
-    ({ name }) => `provide ${name} yourself, because of --no-services`,
-  )
-  return {
-    ...plan,
-    ...(build !== undefined && {
-      build: build ? [{ run: build }] : [],
-      sources: { ...plan.sources, build: "--build" },
-    }),
-    ...(services === false && {
-      externalBecause: "of --no-services",
-      imageServices: [],
-      notes: [...plan.notes, ...notes],
-    }),
-  }
+async function whyNoCompose(
+  { services, build }: InitOptions,
+  engine: string | undefined,
+): Promise<string | undefined> {
+  if (services === false) return "of --no-services"
+  if (build !== undefined) return "of --build"
+  const features =
+    engine === undefined
+      ? undefined
+      : await buildFeatures(new EngineApi(engine), AbortSignal.timeout(120_000)).catch(() => undefined)
+  return features?.isPodman ? "that needs Docker, and this machine has Podman" : undefined
 }
+
+const withFlags = (plan: Plan, { build, services }: InitOptions): Plan => ({
+  ...plan,
+  ...(build !== undefined && {
+    build: build ? [{ run: build }] : [],
+    sources: { ...plan.sources, build: "--build" },
+  }),
+  ...(services === false && { externalBecause: "of --no-services" }),
+})
 
 /** A valid name, from the folder or else from the package. */
 function nameOf(project: Project): string {

@@ -45,10 +45,10 @@ function guessAnywhere(project: Project, start: string | undefined): Plan | unde
     .toSorted((a, b) => Number(isStatic(a)) - Number(isStatic(b)))
   const plan = isSite ? own : (applications[0] ?? own)
   const included = plan ? [plan.folder, ...(withSubprojects(project, plan).packages ?? [])] : []
-  const notes = applications.flatMap(({ folder }) =>
-    included.includes(folder) ? [] : `${folder} is another application; run immunity init there to deploy it`,
+  const otherApplications = applications.flatMap(({ folder = "" }) =>
+    included.includes(folder) ? [] : folder,
   )
-  return plan && { ...plan, notes: [...plan.notes, ...notes] }
+  return plan && { ...plan, otherApplications }
 }
 
 /** Python code belongs to the subfolder that lists its dependencies, unless the top has such a list too. */
@@ -89,9 +89,9 @@ export function withoutGuess(project: Project): Plan {
 }
 
 function detect(project: Project, start: string | undefined, web: string | undefined): Plan | undefined {
-  const server = detectStart(project, start, web)
   const { web: listed, processes } = parseProcfile(project.read("Procfile"))
-  const [worker] = listed === undefined ? processes : []
+  const [worker] = listed === undefined && start === undefined ? processes : []
+  const server = worker ? undefined : detectStart(project, start, web)
   const plan = server ? withDjango(project, server) : worker && asWorker(project, worker)
   if (!plan) return undefined
   const from = start === undefined ? web && "Procfile" : "--start"

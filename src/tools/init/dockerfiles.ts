@@ -25,7 +25,7 @@ const fileName =
   /(^|\/)((Docker|Container)file([._-][\w.-]+)?|[\w.-]+\.Dockerfile)$(?<!ignore|\.(md|j2|tmpl|template|in))/i
 export const forDevelopment =
   /(^|[/._-])(dev|develop(ment)?|devcontainer|local|debug|tests?|testing|ci|e2e|github|gitpod)([/._-]|$)/i
-export const forProduction = /prod|release|deploy|self.?host/i
+const forProduction = /prod|release|deploy|self.?host/i
 const developmentCommand =
   /\b(run|yarn|pnpm|next|nuxt) (start:)?dev\b|nodemon|--reload|--watch|runserver|^air\b|\bng serve|^vite\b/
 const servesFiles = /(^|\/)(nginx[\w-]*|httpd|caddy)(:|@|$)/
@@ -71,7 +71,7 @@ export const hasCode = ({ copied, missing, base }: Dockerfile): boolean =>
 
 type Choice = { readonly context?: string | undefined; readonly target?: string | undefined }
 
-/** Without a `context`, it is the nearest folder that has what the file copies. Without a `target`, no stage for development. */
+/** Without a `context`, it is the nearest folder that has what the file copies. Without a `target`, no stage for development; an empty one is the last stage. */
 export function readDockerfile(project: Project, path: string, choice: Choice = {}): Dockerfile {
   const text = project.read(path) ?? ""
   const instructions = parseDockerfile(text)
@@ -80,7 +80,11 @@ export function readDockerfile(project: Project, path: string, choice: Choice = 
   const named = stages.findLastIndex(isNamed(choice.target ?? ""))
   const production = stages.findLastIndex(({ name = "" }) => /prod|release|runner|runtime|final/i.test(name))
   const at =
-    named >= 0 ? named : forDevelopment.test(stages[last]?.name ?? "") && production >= 0 ? production : last
+    named >= 0
+      ? named
+      : choice.target !== "" && forDevelopment.test(stages[last]?.name ?? "") && production >= 0
+        ? production
+        : last
   const settings = settingsOfStage(instructions, at)
   const commandOf = (one: Instruction | undefined): string | undefined =>
     (one &&

@@ -3,6 +3,7 @@ import type { FolderKind } from "../../agent/diagnosis/folder-kinds.ts"
 import { isWithin } from "../../lib/file-trees.ts"
 import type { Plan } from "./plan.ts"
 import type { Project } from "./project.ts"
+import { isSource } from "./source.ts"
 import { attributed, sourceOfValue } from "./sources.ts"
 import { databaseName } from "./trial/run-report.ts"
 
@@ -59,15 +60,28 @@ const linksOf = ({ afterBuild = [] }: Plan): readonly Readonly<Record<"file" | "
 
 export const uploads = /^([\w-]+\/){0,2}(uploads?|media|attachments|storage|data)$/
 
+const forUploads = /(^|\/)(uploads?|attachments)$/
+
+/** A folder that is named for uploads may have committed samples, but no code. Any other has only placeholders. */
+export const holdsOnlyUploads = ({ files }: Project, folder: string): boolean =>
+  files.every(
+    (file) =>
+      !isWithin(file, [folder]) ||
+      isPlaceholder(file) ||
+      (forUploads.test(folder) && !isSource(file) && !/\.(html?|vue|css|java|kt|cs)$/.test(file)),
+  )
+
 /** No trial run uploads a file, but projects ignore or reserve the folder for them. */
 export function withUploadFolders(plan: Plan, project: Project): Plan {
   const ignored = (project.read(".gitignore") ?? "")
     .split(/\r?\n/)
     .map((line) => line.trim().replace(/^\/|\/\*{0,2}$/g, ""))
-  const reserved = project.files.filter(isPlaceholder).map((file) => posix.dirname(file))
-  const kept = [...ignored, ...reserved]
+  const reserved = project.files
+    .filter((file) => isPlaceholder(file) || forUploads.test(posix.dirname(file)))
+    .map((file) => posix.dirname(file))
+  const kept = [...new Set([...ignored, ...reserved])]
     .filter((folder) => uploads.test(folder) && !isWithin(folder, plan.writable ?? []))
-    .filter((folder) => project.files.every((file) => !isWithin(file, [folder]) || isPlaceholder(file)))
+    .filter((folder) => holdsOnlyUploads(project, folder))
     .filter(
       (folder) =>
         ![...(plan.writable ?? []), ...(plan.data ?? [])].some((inner) => isWithin(inner, [folder])),

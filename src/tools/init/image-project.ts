@@ -3,7 +3,7 @@ import { isWithin } from "../../lib/file-trees.ts"
 import { guessFor } from "./detect.ts"
 import { notesOnDjangoLogging } from "./django-project.ts"
 import type { Dockerfile } from "./dockerfiles.ts"
-import { uploads, withUploadFolders } from "./folders.ts"
+import { holdsOnlyUploads, uploads, withUploadFolders } from "./folders.ts"
 import { inSubfolder, type Plan, type Step, union } from "./plan.ts"
 import { below, type Project } from "./project.ts"
 import { withTrustInRouter } from "./python-servers.ts"
@@ -12,17 +12,18 @@ import { attributed } from "./sources.ts"
 import { envFile } from "./variables/catalog.ts"
 
 const copiedDockerfile = "Dockerfile.immunity"
+const buildResult = /(^|\/)(target|build|dist|out|bin|\.next|\.output)(\/|$)|\.[jw]ar$|^\$\{?JAR/
 
-/** The plan that builds a Dockerfile and runs the image as it says. `command`: the one that a Compose file gives it. */
-export function imagePlan(project: Project, dockerfile: Dockerfile, command: readonly string[] = []): Plan {
+/** The plan that builds a Dockerfile and runs the image as it says. */
+export function imagePlan(project: Project, dockerfile: Dockerfile): Plan {
   const { path, context, target, missing } = dockerfile
   const own = below(project, context)
-  const guess = guessFor(own)
+  const guess = guessFor(withLockFileOf(project.read(path) ?? "", own))
   const folder = context === "." ? undefined : context
   const isInside = folder === undefined || isWithin(path, [context])
-  // Variables replace a settings file that git ignores. Anything else that is missing is a result of the project's build.
+  // Variables replace a settings file that git ignores. Only a result of the project's build calls for that build.
   const settings = missing.filter((source) => envFile.test(source))
-  const isPrebuilt = missing.length > settings.length && guess?.folder === undefined
+  const isPrebuilt = missing.some((source) => buildResult.test(source)) && guess?.folder === undefined
   const steps: readonly Step[] = [
     ...(isInside ? [] : [{ run: `cp ${pathText(path)} ${pathText(`${context}/${copiedDockerfile}`)}` }]),
     ...settings.map((file) => ({ run: `touch ${pathText(posix.join(context, file))}` })),
@@ -36,10 +37,18 @@ export function imagePlan(project: Project, dockerfile: Dockerfile, command: rea
     afterBuild: steps,
     health: undefined,
     // These are guesses from its source, so the trial takes one only if it is shown to work in the image.
-    otherReleases: union(guess?.release === undefined ? [] : [guess.release], guess?.otherReleases),
+    otherReleases: migrationsInImage(guess),
     notes: notesOnDjangoLogging(own),
   }
-  return withTrustInRouter(own, plan, [project.read(path), ...command].join("\n"))
+  return withTrustInRouter(own, plan, project.read(path) ?? "")
+}
+
+/** The migrations of a guess from the source. An image may have a subfolder of the repository as its working folder. */
+export function migrationsInImage(guess: Plan | undefined): readonly string[] {
+  const commands = union(guess?.release === undefined ? [] : [guess.release], guess?.otherReleases)
+  const inFolder = (command: string): string =>
+    command.replace(/ -c \S+alembic\.ini| [\w/-]+\/(?=manage\.py)/, (path) => (path.endsWith("/") ? " " : ""))
+  return union(commands, commands.map(inFolder))
 }
 
 /** Adds the folders that the Dockerfile or git reserves for users' files, unless a volume keeps one of that name. */
@@ -61,8 +70,7 @@ export function withImageFolders(project: Project, dockerfile: Dockerfile, plan:
     return attributed(before, { ...before, data: union(before.data, added) }, source)
   }
   const own = below(project, context)
-  const hasFiles = (folder: string): boolean =>
-    own.files.some((file) => isWithin(file, [posix.relative(workingFolder, folder)]))
+  const hasFiles = (folder: string): boolean => !holdsOnlyUploads(own, posix.relative(workingFolder, folder))
   const created = adding(
     plan,
     folders.filter((folder) => uploads.test(posix.basename(folder)) && !hasFiles(folder)),
@@ -74,4 +82,14 @@ export function withImageFolders(project: Project, dockerfile: Dockerfile, plan:
       adding(result, [posix.join(workingFolder, folder)], sources[`data.${folder}`] ?? path),
     created,
   )
+}
+
+/** Of several lock files, only that of the package manager which the Dockerfile uses is kept up to date. */
+function withLockFileOf(dockerfile: string, project: Project): Project {
+  const isUsed =
+    /\b(yarn|pnpm|bun)\b/.test(dockerfile) &&
+    project.files.some((file) => /^(yarn|pnpm|bun)[.-]lock/.test(file))
+  return isUsed
+    ? { ...project, files: project.files.filter((file) => file !== "package-lock.json") }
+    : project
 }

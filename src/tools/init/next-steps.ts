@@ -1,58 +1,26 @@
 import { basename } from "node:path"
 import { shellPath } from "../../core/model/shell.ts"
-import { databaseFolder } from "./folders.ts"
-import { type Plan, variablesToSet } from "./plan.ts"
-import { git, type Project } from "./project.ts"
-import { declaredUses, externalUses, withoutDeclaredVariables } from "./variables/declarations.ts"
+import type { Needs } from "./description.ts"
+import { productionFile } from "./production-env.ts"
+import { git } from "./project.ts"
 
 type Remote = { readonly url: string; readonly branch: string; readonly folder: string | undefined }
-
-const declaresServices = (plan: Plan): boolean =>
-  declaredUses(plan).length + (plan.imageServices?.length ?? 0) > 0
-
-/** Whether the sandbox may use production's database, unless it gets variables of its own. */
-export function needsSecondDatabase(plan: Plan): boolean {
-  const { release, processes = [], data = [], worker } = plan
-  const services = externalUses(plan)
-  const hasSandbox = !worker && plan.singleton?.scope !== "server" && !services.some(({ isFixed }) => isFixed)
-  const hasSqlite = plan.hasSqlite || data.some((folder) => folder.endsWith(databaseFolder))
-  const mayUseServer = (release !== undefined && !hasSqlite) || processes.length > 0
-  return hasSandbox && (services.length > 0 || (mayUseServer && !declaresServices(plan)))
-}
 
 /**
  * Committing the file starts the first release, so any configuration has to be in place before that. `remote` is given
  * on a running server, which deploys that repository instead of the clone.
  */
-export function nextSteps(project: Project, app: string, plan: Plan, remote?: Remote): string {
-  const { buildConfig = [], variables } = withoutDeclaredVariables(plan)
-  const [services, sharesData] = [externalUses(plan), needsSecondDatabase(plan)]
-  const hasVariables = variablesToSet({ ...plan, services, variables }).length > 0
-  // An address in one of these files would replace the service in every region.
-  const existing =
-    declaresServices(plan) || plan.leftOut
-      ? undefined
-      : [".env.production", ".env", ".env.local"].find((name) => project.read(name) !== undefined)
-  if (!remote && !hasVariables && existing === undefined && buildConfig.length === 0 && !sharesData)
-    return `Next: immunity validate, commit it, immunity serve, ${adding(app)}`
-  const importing = (source: string): string =>
-    `immunity config import ${app} ${source} --reason "initial setup"`
-  const keys =
-    buildConfig.length > 0
-      ? `   # the build reads ${buildConfig.join(", ")}`
-      : hasVariables
-        ? ""
-        : "   # if it needs variables"
-  const own =
-    services.length > 0
-      ? "the variables of a second database, since the sandbox does not get production's"
-      : "if it has a database server, a second one, since the sandbox does not get production's"
+export function nextSteps(app: string, { imported, secondDatabase }: Needs, remote?: Remote): string {
+  if (!remote && !imported) return `Next: immunity validate, commit it, immunity serve, ${adding(app)}`
+  const importing = (source: string, comment: string | undefined): string =>
+    `immunity config import ${app} ${source} --reason "initial setup"${comment ? `   # ${comment}` : ""}`
+  const { source, comment } = imported ?? { source: productionFile, comment: "if it needs variables" }
   return [
     "Next:",
     "immunity validate",
     ...(remote ? [addingRemote(app, remote)] : ["immunity serve", adding(app)]),
-    `${importing(hasVariables || existing === undefined ? "production.env" : `${existing} --production-only`)}${keys}`,
-    ...(sharesData ? [`${importing("sandbox.env --region sandbox")}   # ${own}`] : []),
+    importing(source, comment),
+    ...(secondDatabase ? [importing("sandbox.env --region sandbox", secondDatabase)] : []),
     `Commit ${remote ? "and push " : ""}immunity.yaml last: that starts the first release.`,
   ].join("\n  ")
 }

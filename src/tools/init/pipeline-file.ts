@@ -30,12 +30,12 @@ export type Settings = {
 
 export type Described = Omit<Plan, "by" | "notes"> & Partial<Pick<Plan, "by">> & Settings
 
-type Lines = readonly (string | false | undefined)[]
+export type Lines = readonly (string | false | undefined)[]
 
 /** The text of a first immunity.yaml. */
 export function pipelineFile(given: Described): string {
   const described = withoutDeclaredVariables(given)
-  const { app, start, release, processes = [], test, browser, worker, drift } = described
+  const { app, start, release, processes = [], test, notify, singleton, browser, worker, drift } = described
   const command = startText(described)
   const startKey = described.listen ? "listen" : "start"
   const lines: Lines = [
@@ -69,27 +69,39 @@ export function pipelineFile(given: Described): string {
     ),
     ...section("services", serviceLines(described)),
     ...section("run", runLines(described)),
-    described.singleton &&
-      "metrics: { list: { error_rate: { max: 5% } } }   # without a baseline, this limit stops a bad release",
     drift && `drift: ${drift}`,
-    test !== undefined && `test: ${quoted(test)}   # gets IMMUNITY_URL, the address of the new instances`,
     browser && "browser: { pages: [/] }   # loaded in headless Chromium before a release receives traffic",
     ...exploreLines(described),
-    !worker &&
-      !described.singleton &&
-      "responses: { rehearse: true }   # safe GET requests compare each release with the previous one before users do",
-    ...section(
-      "notify",
-      Object.entries(described.notify ?? {}).map(([channel, to]) => `- { ${channel}: ${to} }`),
-      "their URLs are stored on the server",
-    ),
-    hasSandbox(described) && "lock: { scope: production }   # a fix is tested in the sandbox during a lock",
+    ...closingLines({
+      test,
+      notify,
+      isCompared: !worker && !singleton,
+      isSingleton: singleton !== undefined,
+      hasSandbox: hasSandbox(described),
+    }),
     ...section("regions", regionLines(described)),
-    ...(described.leftOut?.length ? [`# Left out of ${commented(described.by ?? "")}`] : []),
-    ...(described.leftOut ?? []).map((part) => `# - ${commented(part)}`),
   ]
   return `${lines.filter(Boolean).join("\n")}\n`
 }
+
+/** The keys that come last before `regions`, with or without `compose`. */
+export const closingLines = (
+  keys: Pick<Settings, "test" | "notify"> &
+    Readonly<Record<"isCompared" | "isSingleton" | "hasSandbox", boolean>>,
+): Lines => [
+  keys.test !== undefined &&
+    `test: ${quoted(keys.test)}   # gets IMMUNITY_URL, the address of the new instances`,
+  keys.isSingleton &&
+    "metrics: { list: { error_rate: { max: 5% } } }   # without a baseline, this limit stops a bad release",
+  keys.isCompared &&
+    "responses: { rehearse: true }   # safe GET requests compare each release with the previous one before users do",
+  ...section(
+    "notify",
+    Object.entries(keys.notify ?? {}).map(([channel, to]) => `- { ${channel}: ${to} }`),
+    "their URLs are stored on the server",
+  ),
+  keys.hasSandbox && "lock: { scope: production }   # a fix is tested in the sandbox during a lock",
+]
 
 /** The comment that names the sources of these values. */
 function from(described: Described, ...keys: readonly string[]): string {
@@ -97,7 +109,7 @@ function from(described: Described, ...keys: readonly string[]): string {
   return sources.size === 0 ? "" : `   # from ${commented([...sources].join(" and "))}`
 }
 
-const commented = (text: string): string => text.replaceAll(/[^ -~]/g, "?")
+export const commented = (text: string): string => text.replaceAll(/[^ -~]/g, "?")
 
 function buildLines(described: Described): Lines {
   const [command, image] = [buildText(described), imageOf(described)]
@@ -119,29 +131,13 @@ const sourcedLines = (described: Described, key: "env" | "buildEnv"): Lines =>
   )
 
 function serviceLines(described: Described): Lines {
-  const { engineFor = (family) => family, imageServices = [] } = described
-  return [
-    ...declarationsOf(described).flatMap(({ family, variables, isUsual, image, ...declared }) => {
-      const engine = `${declared.engine ?? engineFor(family)}${from(described, `services.${family}`)}`
-      return isUsual && image === undefined
-        ? `${name(declared.name)}: ${engine}`
-        : section(name(declared.name), [
-            `engine: ${engine}`,
-            image && `image: ${quoted(image)}`,
-            ...section("variables", entryLines(variables)),
-          ])
-    }),
-    ...imageServices.flatMap((service) =>
-      section(name(service.name), [
-        `image: ${quoted(service.image)}${from(described, "services")}`,
-        `port: ${service.port}`,
-        list("volumes", service.volumes, "kept for each region"),
-        ...section("env", entryLines(service.env)),
-        list("args", service.args, "these replace its CMD"),
-        ...section("variables", entryLines(service.variables)),
-      ]),
-    ),
-  ]
+  const { engineFor = (family) => family } = described
+  return declarationsOf(described).flatMap(({ family, variables, isUsual, ...declared }) => {
+    const engine = `${engineFor(family)}${from(described, `services.${family}`)}`
+    return isUsual
+      ? `${name(declared.name)}: ${engine}`
+      : section(name(declared.name), [`engine: ${engine}`, ...section("variables", entryLines(variables))])
+  })
 }
 
 function runLines(described: Described): Lines {
@@ -202,7 +198,7 @@ function regionLines(described: Described): Lines {
   if (worker) return [`- { name: production${worker.isSingleton ? ", strategy: recreate" : ""} }`]
   const placement = singleton ? ", strategy: recreate" : isStatic({ start }) ? "" : ", sticky: sessions"
   const forwarded = paths.map((path) => {
-    const other = name(applicationBehind(path, app, sibling))
+    const other = name(applicationBehind(app, sibling))
     return `${path.prefix}: ${path.strip ? `{ app: ${other}, strip: true }` : other}`
   })
   const keys = `${readsForwardedFor ? ", trustedProxies: []" : ""}${placement}${paths.length > 0 ? `, paths: { ${forwarded.join(", ")} }` : ""}`
@@ -217,12 +213,11 @@ function regionLines(described: Described): Lines {
   ]
 }
 
-function processLine({ start, isSingleton, size, ...type }: ProcessType): string {
-  const keys = `${isSingleton ? ", strategy: recreate" : ""}${size === undefined ? "" : `, size: ${size}`}`
-  return `${name(type.name)}: ${keys ? `{ start: ${quoted(start)}${keys} }` : quoted(start)}`
+function processLine({ start, isSingleton, ...type }: ProcessType): string {
+  return `${name(type.name)}: ${isSingleton ? `{ start: ${quoted(start)}, strategy: recreate }` : quoted(start)}`
 }
 
-const section = (key: string, lines: Lines, comment?: string): Lines =>
+export const section = (key: string, lines: Lines, comment?: string): Lines =>
   lines.some(Boolean)
     ? [`${key}:${comment ? `   # ${comment}` : ""}`, ...lines.map((line) => line && `  ${line}`)]
     : []
@@ -230,12 +225,12 @@ const section = (key: string, lines: Lines, comment?: string): Lines =>
 const list = (key: string, values: readonly string[] | undefined, comment: string): string | undefined =>
   values?.length ? `${key}: [${values.map(quoted).join(", ")}]   # ${comment}` : undefined
 
-const name = (text: string): string => (isPlain(text) ? text : quoted(text))
+export const name = (text: string): string => (isPlain(text) ? text : quoted(text))
 
 /** Whether YAML reads a name without quotes as itself: it takes `null` and `true` for other values. */
 const isPlain = (name: string): boolean => /^[a-z][a-z0-9-]*$/.test(name) && parse(name) === name
 
-const quoted = (text: string): string => JSON.stringify(text)
+export const quoted = (text: string): string => JSON.stringify(text)
 const entryLine = ([key, value]: readonly [string, string]): string =>
   `${parse(key) === key ? key : quoted(key)}: ${quoted(value)}`
 const entryLines = (env: Plan["env"]): readonly string[] => Object.entries(env).map(entryLine)

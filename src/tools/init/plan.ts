@@ -43,13 +43,9 @@ export type Plan = {
   readonly variables?: readonly string[] | undefined
   /** The `variables` that were added without evidence; the trial removes each that it can. */
   readonly guessedVariables?: readonly string[] | undefined
-  /** The values that a Compose file gives to `variables`. They show a format, and never reach production. */
-  readonly examples?: Variables | undefined
-  /** The variables that the image or its Compose file sets, so that no stand-in replaces them. */
+  /** The variables that the image sets, so that no stand-in replaces them. */
   readonly preset?: readonly string[] | undefined
   readonly services?: readonly ServiceUse[] | undefined
-  /** Services that run as their images say. */
-  readonly imageServices?: readonly ImageService[] | undefined
   /** Why the file declares none of `services`. */
   readonly externalBecause?: string | undefined
   /** Undefined: the default of the platform, or of the image. */
@@ -74,7 +70,9 @@ export type Plan = {
   readonly paths?: readonly ForwardedPath[] | undefined
   /** The stand-ins with which it can be explored. */
   readonly explore?: Pick<ExplorePolicy, "services" | "env"> | undefined
-  /** Set if it translates a Compose file: each part of that file that is not used, with the reason. */
+  /** The folders of the repository's applications that it does not include. */
+  readonly otherApplications?: readonly string[] | undefined
+  /** The parts of the product that it does not run, each as a clause. */
   readonly leftOut?: readonly string[] | undefined
   /** Problems that immunity.yaml cannot solve, each with a remedy. */
   readonly notes: readonly string[]
@@ -90,11 +88,10 @@ export type Image = {
   readonly command?: string | undefined
 }
 
-/** A path that `file` forwards to another server: to a `service` of a Compose file, or else to the project's API. */
+/** A path that `file` forwards to the project's API. */
 export type ForwardedPath = {
   readonly prefix: string
   readonly strip: boolean
-  readonly service: string | undefined
   readonly file: string
 }
 
@@ -124,18 +121,6 @@ export type ProcessType = {
   readonly name: string
   readonly start: string
   readonly isSingleton: boolean
-  readonly size?: number | undefined
-}
-
-/** An entry of `services` without an engine. The texts may contain placeholders. */
-export type ImageService = {
-  readonly name: string
-  readonly image: string
-  readonly port: number
-  readonly volumes: readonly string[]
-  readonly env: Variables
-  readonly args: readonly string[]
-  readonly variables: Variables
 }
 
 /** `scheme`: that of the project's example, for a URL. */
@@ -147,7 +132,7 @@ export type ConnectionVariable = {
   readonly endsWith?: "port" | "slash" | undefined
   /** The number of a database of Redis other than 0, with which an example keeps a cache apart from a queue. */
   readonly index?: string | undefined
-  /** The value as a Compose file declares it, with placeholders. */
+  /** The value as immunity.yaml declares it, with placeholders. */
   readonly template?: string | undefined
 }
 
@@ -155,14 +140,8 @@ export type ConnectionVariable = {
 export type ServiceUse = {
   readonly name: EngineName
   readonly variables: readonly ConnectionVariable[]
-  /** The name, the engine and any special image with which a Compose file runs it. */
-  readonly declaredAs?: {
-    readonly name: string
-    readonly engine: string
-    readonly image?: string | undefined
-  }
-  /** How it runs instead if the application cannot sign in to the engine. */
-  readonly asImage?: ImageService | undefined
+  /** The name under which an existing immunity.yaml declares it. */
+  readonly declaredAs?: string | undefined
   /** Names that no variable changes. */
   readonly databases?: readonly string[] | undefined
   readonly users?: readonly string[] | undefined

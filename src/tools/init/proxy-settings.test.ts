@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import { projectOf } from "./detect.fixture.ts"
-import { developmentRules, reverseProxyRules } from "./proxy-settings.ts"
+import { developmentRules } from "./proxy-settings.ts"
 
 const vite = (proxy: string): [string, string] => [
   "vite.config.ts",
@@ -28,24 +28,9 @@ it.each<[string, string, string[]]>([
     ["/api localhost strip"],
   ],
   ["package.json", '{ "proxy": "http://localhost:5000" }', ["?"]],
-  [
-    "nginx/site.conf",
-    "upstream b { server api:80; }\nlocation /api/ { proxy_pass http://b/; }\nlocation / { proxy_pass http://web:3000; }",
-    ["/api api strip", "/ web"],
-  ],
-  [
-    "site.conf",
-    "location ^~ /api { proxy_pass http://api:80/api; }\nlocation ~ \\.php$ { proxy_pass http://php; }\nlocation /s { alias /s; }",
-    ["/api api", "? php"],
-  ],
-  [
-    "Caddyfile",
-    ":80 {\n handle_path /api/* {\n reverse_proxy api:80\n }\n reverse_proxy /ws* chat:80\n reverse_proxy web:80\n}",
-    ["/api api strip", "/ws chat", "/ web"],
-  ],
 ])("reads %s: %s", (file, text, expected) => {
   const project = projectOf({ [file]: text })
-  const rules = [...developmentRules(project), ...reverseProxyRules(project)]
+  const rules = developmentRules(project)
   expect(
     rules.map(({ prefix = "?", host, strip }) =>
       [prefix || "/", host, strip && "strip"].filter(Boolean).join(" "),

@@ -1,4 +1,4 @@
-// Reads which paths a development server or a reverse proxy forwards, from the forms that their manuals show.
+// Reads which paths a development server forwards, from the forms that their manuals show.
 
 import type { Project } from "./project.ts"
 import { isTest } from "./source.ts"
@@ -24,19 +24,9 @@ const developmentServers: readonly Reader[] = [
   [/^package\.json$/, (text) => (/"proxy"\s*:\s*"https?:/.test(text) ? [unreadable] : [])],
 ]
 
-const reverseProxies: readonly Reader[] = [
-  [/(\.conf(\.template)?|(^|\/)nginx)$/, nginxLocations],
-  [/(^|\/)Caddyfile$/, caddyHandlers],
-]
-
 /** The rules of the development server of the package in the project's root. */
 export const developmentRules = (project: Project): readonly ProxyRule[] =>
-  rulesIn(project, developmentServers)
-
-export const reverseProxyRules = (project: Project): readonly ProxyRule[] => rulesIn(project, reverseProxies)
-
-const rulesIn = (project: Project, readers: readonly Reader[]): readonly ProxyRule[] =>
-  readers.flatMap(([name, read]) =>
+  developmentServers.flatMap(([name, read]) =>
     project.files
       .filter((file) => name.test(file) && !isTest(file))
       .flatMap((file) => read(project.read(file) ?? "").map((rule) => ({ ...rule, file }))),
@@ -65,40 +55,6 @@ function proxyEntries(object: string): readonly Rule[] {
     })
   }
   return rules.length > 0 || object.trim() === "" ? rules : [unreadable]
-}
-
-function nginxLocations(written: string): readonly Rule[] {
-  const text = written.replaceAll(/#.*/g, "")
-  const upstreams = new Map(
-    [...text.matchAll(/\bupstream\s+(\S+)\s*\{[^{}]{0,500}?\bserver\s+([\w.-]+)/g)].map(([, name, host]) => [
-      name,
-      host,
-    ]),
-  )
-  return [...text.matchAll(/\blocation\s+(?:\^~\s*)?([^{;]{1,200}?)\s*\{([^{}]*)/g)].flatMap(
-    ([, path = "", body = ""]) => {
-      const [, name, uri] = /\bproxy_pass\s+https?:\/\/([^\s:/;]+)[^\s/;]*([^\s;]*)/.exec(body) ?? []
-      if (name === undefined) return []
-      const prefix = prefixOf(path)
-      const strip = uri === "/" || /\brewrite\s+\S+\s+\/\$1\s/.test(body)
-      const isPlain = strip || uri === "" || prefixOf(uri ?? "") === prefix
-      return { prefix: isPlain ? prefix : undefined, host: upstreams.get(name) ?? name, strip }
-    },
-  )
-}
-
-function caddyHandlers(text: string): readonly Rule[] {
-  return [
-    ...text
-      .replaceAll(/#.*/g, "")
-      .matchAll(
-        /(?:\b(handle_path|handle|route)\s+(\S+)\s*\{[^{}]{0,500}?)?\breverse_proxy\s+(?:([/@]\S*)\s+)?(?:https?:\/\/)?([\w.-]+)/g,
-      ),
-  ].map(([, handler, outer, inner, host]) => ({
-    prefix: prefixOf(inner ?? outer ?? "/"),
-    host,
-    strip: handler === "handle_path",
-  }))
 }
 
 /** `/api`, from `/api/`, `^/api/.*` or `/api/*`. */

@@ -12,14 +12,23 @@ const privateAddresses = "127.0.0.1,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.
  */
 export function withTrustInRouter(project: Project, plan: Plan, commands: string): Plan {
   if (plan.preset?.some((name) => name.endsWith("FORWARDED_ALLOW_IPS"))) return plan
+  const trusted = trustedAddresses(project, commands)
+  const readsForwardedFor = "UVICORN_FORWARDED_ALLOW_IPS" in trusted
+  return attributed(
+    plan,
+    { ...plan, env: { ...plan.env, ...trusted }, ...(readsForwardedFor && { readsForwardedFor }) },
+    "its web server",
+  )
+}
+
+export function trustedAddresses(project: Project, commands: string): Plan["env"] {
   const declarations = `${commands}\n${pythonInstall(project)?.text ?? ""}`
-  const hasUvicorn = /\buvicorn\b|\bfastapi\[(standard|all)/i.test(declarations)
-  const env = {
-    ...plan.env,
+  return {
     // Older versions of gunicorn reject ranges.
     ...(/\bgunicorn\b/i.test(declarations) && { FORWARDED_ALLOW_IPS: "*" }),
     // With *, uvicorn takes the first address of X-Forwarded-For, which the client wrote.
-    ...(hasUvicorn && { UVICORN_FORWARDED_ALLOW_IPS: privateAddresses }),
+    ...(/\buvicorn\b|\bfastapi\[(standard|all)/i.test(declarations) && {
+      UVICORN_FORWARDED_ALLOW_IPS: privateAddresses,
+    }),
   }
-  return attributed(plan, { ...plan, env, ...(hasUvicorn && { readsForwardedFor: true }) }, "its web server")
 }

@@ -1,5 +1,7 @@
 import { imageOf, type Plan } from "./plan.ts"
 
+export const byTrial = "the trial run"
+
 /** Attributes every value in which `after` differs from `before` to a source, such as a file or the trial run. */
 export function attributed(before: Plan, after: Plan, source: string): Plan {
   const old = valuesOf(before)

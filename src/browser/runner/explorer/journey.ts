@@ -65,6 +65,7 @@ export class Journey {
       responsive: new Set(plan?.endpoints),
       streams: new Set(plan?.streams),
       blockedHosts: new Set(),
+      otherOrigins: new Set(),
     }
   }
 
@@ -78,6 +79,7 @@ export class Journey {
       observations,
       controls: [...this.#controls],
       blockedHosts: [...network.blockedHosts].slice(0, 20),
+      otherOrigins: [...network.otherOrigins].slice(0, 20),
       otherWays: this.#screens.found,
     }
   }

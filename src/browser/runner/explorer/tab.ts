@@ -47,7 +47,8 @@ export class Tab {
       serviceWorkers: "block",
       acceptDownloads: false,
       permissions: ["clipboard-read", "clipboard-write"],
-      ...(isSecure && { ignoreHTTPSErrors: true, extraHTTPHeaders: { "x-forwarded-proto": "https" } }),
+      ...(site.login && { httpCredentials: site.login }),
+      ...(isSecure && { ignoreHTTPSErrors: true }),
     })
     await context.addInitScript(pageScript)
     context.setDefaultTimeout(actionTimeoutMs)

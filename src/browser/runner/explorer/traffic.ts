@@ -11,6 +11,7 @@ export type Network = {
   readonly responsive: ReadonlySet<string>
   readonly streams: Set<string>
   readonly blockedHosts: Set<string>
+  readonly otherOrigins: Set<string>
 }
 
 export type Activity = Pick<StepResult, "requests" | "problems" | "data" | "isFresh" | "hasOtherEffect">
@@ -44,7 +45,9 @@ export class Traffic {
     this.#site = site
     this.#network = network
     page.on("request", (request) => this.#started(request))
-    page.on("response", (response) => this.#responded(response.request(), response.status()))
+    page.on("response", (response) =>
+      this.#responded(response.request(), response.status(), response.headers()["content-type"]),
+    )
     page.on("requestfinished", (request) => this.#ended(request))
     page.on("requestfailed", (request) => {
       if (request.failure()?.errorText !== "net::ERR_ABORTED") this.#responded(request, 0)
@@ -118,13 +121,16 @@ export class Traffic {
     const isReachable = belongsTo(this.#site, request.url()) || this.#site.allow.includes(host)
     if (!isReachable && host !== "" && (type === "script" || type === "stylesheet"))
       this.#network.blockedHosts.add(host)
+    const { origin = "", port } = URL.parse(request.url()) ?? {}
+    const isOwn = belongsTo(this.#site, request.url()) && port === new URL(this.#site.url).port
+    if (isData(request) && host !== "" && !isOwn) this.#network.otherOrigins.add(origin)
     const isEndless = ["eventsource", "media", "ping"].includes(type)
     if (!isReachable || isEndless || this.#network.streams.has(this.#endpointOf(request))) return
     this.events++
     this.#pending.set(request, performance.now())
   }
 
-  #responded(request: Request, status: number): void {
+  #responded(request: Request, status: number, type = ""): void {
     if (!this.#pending.has(request) || !belongsTo(this.#site, request.url())) return
     if (isData(request)) this.#respondedAt.set(request, performance.now())
     const isPage = this.#isPage(request)
@@ -136,7 +142,13 @@ export class Traffic {
     }
     if ((!isPage && !isData(request)) || this.#requests.length >= maxRequests) return
     const path = pathOf(this.#site, request.url()).slice(0, 300)
-    this.#requests.push({ endpoint: this.#endpointOf(request), path, isPage, status })
+    this.#requests.push({
+      endpoint: this.#endpointOf(request),
+      path,
+      isPage,
+      status,
+      ...(!isPage && type.startsWith("text/html") && { isHtml: true }),
+    })
   }
 
   #ended(request: Request): void {

@@ -1,6 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs"
 import { Value } from "typebox/value"
 import { publishedSchema } from "../../../config/published-schema.ts"
+import { bytesOf } from "../../../config/units.ts"
 import { hostName } from "../../../config/values.ts"
 import { alertTargets } from "../../../installation/alert-channels.ts"
 import { dataDir } from "../../../lib/data-folder.ts"
@@ -8,15 +9,24 @@ import { exit, Stop } from "../../../lib/exit.ts"
 import { hasTerminal, safe } from "../../../lib/terminal.ts"
 import { checkFile } from "../../../tools/init/check-file.ts"
 import { hasControlPlane } from "../../../tools/init/deployed-apps.ts"
-import { type Description, describeProject, type InitOptions } from "../../../tools/init/describe-project.ts"
-import { needsSecondDatabase, nextSteps } from "../../../tools/init/next-steps.ts"
+import { describeProject } from "../../../tools/init/describe-project.ts"
+import type { Description, InitOptions, Report } from "../../../tools/init/description.ts"
+import { nextSteps } from "../../../tools/init/next-steps.ts"
 import { provideConfiguration } from "../../../tools/init/production-env.ts"
-import { configurationOf, creationReport } from "../../../tools/init/report.ts"
-import { askText, untilAccepted } from "../../prompts.ts"
+import { askText } from "../../../tools/init/questions.ts"
+import { verdictLines } from "../../../tools/init/verdict.ts"
+import { untilAccepted } from "../../prompts.ts"
 import type { Deployment } from "./first-deployment.ts"
 import { originHere } from "./origin.ts"
 
-export type Options = InitOptions & { readonly explore: boolean; readonly check?: boolean }
+export type Options = Omit<InitOptions, "set" | "memory" | "login" | "exploration"> & {
+  readonly set?: readonly string[]
+  readonly memory?: string
+  readonly login?: string
+  readonly explore: boolean
+  readonly check?: boolean
+  readonly json?: boolean
+}
 
 type Server = Pick<Deployment, "dir" | "origin">
 
@@ -25,59 +35,116 @@ const schemaFile = ".immunity.schema.json"
 
 const print = (lines: readonly string[]): void => void process.stdout.write(`${safe(lines.join("\n"))}\n`)
 
-export async function init(options: Options): Promise<void> {
-  const [exploration, server] = [options.explore ? "try" : "none", await serverHere()] as const
-  if (options.check) {
-    const checked = await checkFile(options, exploration)
-    print([
-      ...checked.verdict,
-      ...checked.plan.notes.map((note) => `! ${note}`),
-      ...provideConfiguration(configurationOf(checked), false),
-    ])
-    if (!checked.works) process.exitCode = exit.undecided
-    else if (server) await deploy(checked, server)
-    return
+export async function init(flags: Options): Promise<void> {
+  const isInteractive = hasTerminal() && !flags.json
+  const server = isInteractive ? await serverHere() : undefined
+  const options = {
+    ...optionsIn(flags),
+    isOnServer: server !== undefined,
+    askForHost: isInteractive ? askForHost : undefined,
   }
+  const report = flags.check
+    ? await checkFile(options)
+    : await create({ ...options, notify: server && alertTargets(server.dir) })
+  const { app, verdict, remarks, notes, configuration, needs } = report
+  const provided = provideConfiguration(configuration, !flags.check)
+  if (flags.check && verdict?.kind !== "works") process.exitCode = exit.undecided
+  if (flags.json) return void process.stdout.write(`${JSON.stringify(jsonOf(report))}\n`)
+  print([
+    ...("file" in report ? headOf(report as Description) : []),
+    ...(verdict ? verdictLines(verdict) : []),
+    ...notes.map((note) => `! ${note}`),
+    ...remarks,
+    ...provided,
+  ])
+  if (server && verdict?.kind === "works") await deploy(report, server)
+  else if (verdict?.kind === "unconfirmed")
+    print(["To deploy it nevertheless, take these steps yourself.", nextSteps(app, needs, server?.origin)])
+  else if (flags.check) return
+  else if (server)
+    print(["Next: immunity init --check, which offers to deploy the application once the file works"])
+  else print([nextSteps(app, needs)])
+}
+
+async function create(options: InitOptions): Promise<Description> {
   if (existsSync("immunity.yaml"))
     throw new Stop(
       exit.usage,
       "immunity.yaml already exists and was not changed; try it with immunity init --check, or delete it to start again",
     )
-  const host =
-    options.host === undefined ? server && (await askForHost()) : checkedHost("--host", options.host)
-  const notify = server && alertTargets(server.dir)
-  const description = await describeProject({ ...options, host, notify }, exploration)
-  const { app, own, file, plan, works } = description
-  writeFileSync("immunity.yaml", `# yaml-language-server: $schema=${schemaFile}\n${file}`)
+  const description = await describeProject(options)
+  writeFileSync("immunity.yaml", `# yaml-language-server: $schema=${schemaFile}\n${description.file}`)
   writeFileSync(schemaFile, `${JSON.stringify(publishedSchema())}\n`)
-  print([...creationReport(description), ...provideConfiguration(configurationOf(description), true)])
-  if (!server) print([nextSteps(own, app, plan)])
-  else if (works) await deploy(description, server)
-  else print(["Next: immunity init --check, which offers to deploy the application once the file works"])
+  return description
 }
 
-/** Defined if the user is at a terminal of a running server, in a clone that can be pushed. */
+const headOf = ({ by, choices }: Description): readonly string[] => [
+  `Created immunity.yaml${by === "" ? "" : ` from ${by}`}.`,
+  ...choices,
+]
+
+/** It has no secret. */
+const jsonOf = ({ app, verdict, notes, configuration, by }: Report & Partial<Description>): object => ({
+  app,
+  from: by,
+  works: verdict?.kind === "works",
+  verdict: verdict ?? { kind: "untried", because: "no trial was run" },
+  notes,
+  values: configuration.map(({ name, value, isSecret, former }) => ({
+    name,
+    isMissing: value === undefined,
+    ...(!isSecret && { value, former }),
+  })),
+})
+
+function optionsIn({ set = [], memory, login, explore, host, ...others }: Options): InitOptions {
+  const refuse = (flag: string, form: string, value?: string): never => {
+    throw new Stop(
+      exit.usage,
+      `${flag} must be ${form}${value === undefined ? "" : `, not ${JSON.stringify(value)}`}`,
+    )
+  }
+  const pairs = set.map(
+    (pair) =>
+      /^([A-Za-z_][\w.-]{0,99})=(.*)$/s.exec(pair)?.slice(1) ??
+      refuse("--set", "NAME=VALUE", pair.replace(/=.*/s, "=…")),
+  )
+  const [username = "", password = ""] =
+    login === undefined ? [] : (/^([^:]*):(.*)$/s.exec(login)?.slice(1) ?? refuse("--login", "USER:PASSWORD"))
+  if (memory !== undefined && !/^\d+(\.\d+)? ?[mg]i?b?$/i.test(memory))
+    refuse("--memory", "a size such as 900MB or 2GB", memory)
+  return {
+    ...others,
+    host: host === undefined ? undefined : checkedHost("--host", host),
+    set: Object.fromEntries(pairs),
+    exploration: explore ? "try" : "none",
+    ...(memory !== undefined && { memory: bytesOf(memory) }),
+    ...(login !== undefined && { login: { username, password } }),
+  }
+}
+
+/** Defined if this is a running server, and the working folder is in a clone that can be pushed. */
 async function serverHere(): Promise<Server | undefined> {
-  const [dir, origin] = [dataDir(), hasTerminal() && originHere()]
+  const [dir, origin] = [dataDir(), originHere()]
   return origin && (await hasControlPlane(dir)) ? { dir, origin } : undefined
 }
 
-async function deploy(description: Omit<Description, "file">, server: Server): Promise<void> {
-  const { own, app, plan } = description
+async function deploy({ app, configuration, needs }: Report, server: Server): Promise<void> {
   const { offerDeployment } = await import("./first-deployment.ts")
   await offerDeployment({
     ...server,
     files: ["immunity.yaml", schemaFile].filter((file) => existsSync(file)),
-    variables: configurationOf(description).map(({ name }) => name),
-    needsSecondDatabase: needsSecondDatabase(plan),
-    manualSteps: nextSteps(own, app, plan, server.origin),
+    variables: configuration.map(({ name }) => name),
+    needsSecondDatabase: needs.secondDatabase !== undefined,
+    manualSteps: nextSteps(app, needs, server.origin),
   })
 }
 
-const askForHost = (): Promise<string | undefined> =>
+const askForHost = (suggestion: string | undefined): Promise<string | undefined> =>
   untilAccepted(async () => {
     const host = await askText(
       "The application's domain, such as shop.example.com (empty: only a local port)",
+      suggestion,
     )
     return host ? checkedHost("the domain", host) : undefined
   })

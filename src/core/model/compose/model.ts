@@ -29,7 +29,7 @@ export type ComposeMount = { readonly target: string; readonly isReadOnly?: true
   /** A file with the value of a configuration key. `source` is what the Compose file calls it. */
   | { readonly kind: "value"; readonly key: string; readonly source: string }
   | { readonly kind: "text"; readonly text: Template }
-  /** An uncommitted `env_file` in mounted code. It lists the configuration. */
+  /** An uncommitted `.env` file, or an `env_file` in mounted code. It lists the configuration. */
   | { readonly kind: "variables" }
   /** A private certificate for `names`: one of its two files, or the folder in which certbot or Caddy keeps them. */
   | {

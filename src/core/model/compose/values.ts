@@ -127,8 +127,13 @@ function environmentOf(
     for (const entry of entries ?? []) for (const pair of assigned([entry], inFile)) fromFiles.set(...pair)
   }
   for (const { name } of environment) if (!ownValues.has(name)) fromFiles.delete(name)
-  const overrides = stored
-    .filter(([key]) => key.startsWith(`${service}.`))
-    .map(([key, value]) => [key.slice(service.length + 1), value] as const)
-  return Object.fromEntries([...fromFiles, ...own, ...overrides])
+  return { ...Object.fromEntries([...fromFiles, ...own]), ...overridesFor(service, values) }
 }
+
+/** The values whose keys are `SERVICE.NAME`, by their names. */
+export const overridesFor = (service: string, values: ComposeValues): ComposeValues =>
+  Object.fromEntries(
+    Object.entries(values).flatMap(([key, value]) =>
+      key.startsWith(`${service}.`) ? [[key.slice(service.length + 1), value]] : [],
+    ),
+  )

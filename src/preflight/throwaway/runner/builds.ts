@@ -57,6 +57,8 @@ type BuildsOptions = {
   readonly checkout?: Checkout | undefined
   readonly engine: string | undefined
   readonly isIsolated: boolean
+  /** The images outlive the folder, until a release or another trial of the application is built. */
+  readonly keepsImages?: boolean | undefined
 }
 
 /** Builds one source as an agent would. If a command only appends a step to the previous one, only that step runs. */
@@ -95,12 +97,12 @@ export class Builds {
     onStart?.(appended ?? command)
     const logFile = join(this.#options.dir, `build-${++builds}.log`)
     const log = new LogFile(logFile)
-    const { builder } = this.#providers
+    const [{ builder }, { app, keepsImages }] = [this.#providers, this.#options]
     let spec = previous?.spec
     const recording: Builder = {
       build(request, ...rest) {
-        spec = request
-        return builder.build({ ...request, onStep }, ...rest)
+        spec = { ...request, trial: keepsImages ? { name: app, isKept: true } : undefined }
+        return builder.build({ ...spec, onStep }, ...rest)
       },
     }
     const outcome =

@@ -142,6 +142,13 @@ export class LayerWatch {
     )
   }
 
+  /** Undefined if the container is gone. */
+  async read(id: string): Promise<LayerReading | undefined> {
+    const signal = AbortSignal.timeout(longestLayerReading)
+    const source = await this.#sourceOf(id, signal)
+    return source && readLayer(this.#parts.containers, source, signal)
+  }
+
   async #sourceOf(id: string, signal: AbortSignal): Promise<LayerSource | undefined> {
     const source = await this.#parts.sourceOf(id, signal)
     const paths = (await readJson(join(this.#folder, `${id}.started`))) as readonly string[] | undefined

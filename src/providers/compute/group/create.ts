@@ -42,6 +42,7 @@ export type GroupParts = Pick<MountParts, "dataRoot" | "issueCertificate"> & {
 }
 
 type Isolation = Surroundings & {
+  readonly hasNetwork?: boolean | undefined
   /** Gives a new group its way to the services and to the caller. */
   readonly connect: (group: GroupRecord) => Promise<void>
 }
@@ -91,6 +92,7 @@ export async function createGroup(
     network: `immunity-${key}-${plan.routes.length > 0 ? "web" : "own"}-${id}`,
     services: spec.network,
     isIsolated: isolation !== undefined,
+    ...(isolation?.hasNetwork && { hasNetwork: true }),
     ...{ digest, kind: plan.kind, entry, members: [], warnings: [] },
     hasSession: spec.session !== undefined,
     createdAt: context.clock.now(),

@@ -11,6 +11,7 @@ import type {
   Compute,
   ComputeSpec,
   HealthCommand,
+  Layer,
   RunningInstance,
   TaskStreams,
 } from "../../../ports/compute.ts"
@@ -226,6 +227,11 @@ export class Groups implements Compute {
 
   configurationOf(id: string): Promise<ConfigurationPayload | undefined> {
     return this.#configurations.get(id)
+  }
+
+  async layer(id: string): Promise<Layer | undefined> {
+    const record = this.#groups.get(id)?.record
+    return record && this.#layers.read(record)
   }
 
   startedUp(id: string): void {

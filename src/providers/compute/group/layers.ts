@@ -1,9 +1,10 @@
 import { existsSync, lstatSync } from "node:fs"
 import { join, posix, relative } from "node:path"
 import type { Digest } from "../../../core/model/ids.ts"
-import type { UnkeptFiles } from "../../../core/model/unkept-files.ts"
+import type { LayerData, UnkeptFiles } from "../../../core/model/unkept-files.ts"
 import { onDisk } from "../../../lib/file-names.ts"
 import { visitTree } from "../../../lib/file-trees.ts"
+import type { Layer } from "../../../ports/compute.ts"
 import type { FileChange } from "../../../ports/containers.ts"
 import type { ImageLayout } from "../docker/image-layout.ts"
 import { LayerWatch } from "../docker/layer-watch.ts"
@@ -42,6 +43,15 @@ export class GroupLayers {
 
   startedUp(record: GroupRecord): void {
     for (const key of keysOf(record)) this.#watch.startedUp(key)
+  }
+
+  async read(record: GroupRecord): Promise<Layer> {
+    const data: LayerData[] = []
+    for (const member of record.members) {
+      const reading = await this.#watch.read(keyOf(record, member))
+      data.push(...(reading?.data ?? []).map((one) => ({ ...one, service: member.name })))
+    }
+    return { isRewritten: false, data }
   }
 
   /** Rejects while a layer cannot be read, so that it is not removed unseen. */

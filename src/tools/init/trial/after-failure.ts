@@ -5,6 +5,7 @@ import { buildHost } from "../../../preflight/throwaway/stand-ins.ts"
 import { passesPort } from "../listening.ts"
 import { isImage, type Plan } from "../plan.ts"
 import { startText } from "../shell-text.ts"
+import { byTrial, sourceOfValue } from "../sources.ts"
 import { withObservedServices } from "./connections.ts"
 import { correctionOf } from "./corrections.ts"
 import { placeWrites } from "./place-writes.ts"
@@ -22,7 +23,8 @@ export function afterFailure(before: Plan, report: RunReport, problem: string, c
   const corrected = listensElsewhere
     ? withCorrectedPort(before, sockets)
     : correctionOf({ ...report, ...context, plan: before, cause: diagnosis?.cause })
-  const plan = withoutGuesses(withObservedServices(placeWrites(before, writes, context.files), report))
+  const observed = withObservedServices(placeWrites(before, writes, context.files), report)
+  const plan = withoutGuesses(outcome.kind === "release-failed" ? withoutGuessedRelease(observed) : observed)
   const otherwise = stopped(plan, explained(problem, diagnosis, report, plan, context), log)
   if (!corrected || !context.mayUse(corrected.plan)) return otherwise
   const isGuess =
@@ -50,6 +52,10 @@ function withPortOption(plan: Plan): Correction | undefined {
     because: `it listens on another port, so the trial passes ${options[0]}`,
   }
 }
+
+/** Only a command that the project declares stays in the file although it fails. */
+const withoutGuessedRelease = (plan: Plan): Plan =>
+  sourceOfValue(plan, "release") === byTrial ? { ...plan, release: undefined } : plan
 
 /** Stand-ins that did not help are nothing to ask the user for. */
 const withoutGuesses = (plan: Plan): Plan => {
@@ -86,7 +92,7 @@ function explained(
     return problem
   // A process that restarts its application keeps running without it.
   const failure = outcome.kind === "not-listening" ? "it does not listen on $PORT" : problem
-  if (isUnreachable && connections.length === 0 && !plan.imageServices?.length)
+  if (isUnreachable && connections.length === 0)
     return `${failure}: ${diagnosis.line.replace(/\.$/, "")}. The trial found no variable that leads it to a disposable database; read the whole address from one, such as DATABASE_URL`
   // The trial has already set every variable that it could, and the project's own module is no dependency.
   const { cause } = diagnosis

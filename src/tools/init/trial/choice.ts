@@ -1,102 +1,137 @@
-import { stripVTControlCharacters } from "node:util"
+import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { engines } from "../../../data/engines/index.ts"
 import { errorText } from "../../../lib/error-text.ts"
-import { safe } from "../../../lib/terminal.ts"
+import { Stop } from "../../../lib/exit.ts"
 import { findNamespaces } from "../../../preflight/throwaway/namespaces.ts"
+import { ThrowawayUnavailable } from "../../../preflight/throwaway/unavailable.ts"
+import type { InitOptions } from "../description.ts"
 import { isImage, type Plan } from "../plan.ts"
+import { progress } from "../progress.ts"
+import { askChoice } from "../questions.ts"
 import { catalogOf, variableNamed } from "../variables/catalog.ts"
 import { productionValue } from "../variables/checklist.ts"
 import { scopeOf } from "../variables/configuration.ts"
 import { externalUses } from "../variables/declarations.ts"
+import { fails, trialNotice, type Verdict } from "../verdict.ts"
 import { isUsed } from "./connections.ts"
+import { type FrontPage, lacksFrontPage } from "./front-page.ts"
+import { judgeSite } from "./judge-site.ts"
 import { isBroken } from "./run-report.ts"
 import { runTrial, type TrialOptions } from "./trial.ts"
-import type { Result } from "./trial-state.ts"
+import type { Works } from "./trial-state.ts"
 
-/** The guess to write, and the lines that say how far it is proven. */
-export type Choice = { readonly plan: Plan; readonly verdict: readonly string[]; readonly works?: boolean }
-
-const logLines = 15
-
-const notice = `Trial run: this builds and starts the project's code in a temporary copy, with disposable databases instead of yours.
-To skip it, press Ctrl-C and run: immunity init --no-trial`
-
-const notTried = (because: string): string =>
-  `It was not tried, because ${because}. To try it, run: immunity init --check`
+/** The guess to write, how far it is proven, and sentences about it. */
+export type Choice = {
+  readonly plan: Plan
+  readonly verdict: Verdict | undefined
+  readonly remarks: readonly string[]
+}
 
 const withoutIsolation =
   "If the project names no real database, --trial-network runs the trial without isolation"
 
-export async function chooseByTrial(first: Plan, options: Omit<TrialOptions, "report">): Promise<Choice> {
-  const report = (progress: string): void => void process.stderr.write(`${safe(progress)}\n`)
-  const untried = (because: string): Choice => ({ plan: first, verdict: [notTried(because)] })
-  if (isImage(first) && options.engine === undefined)
-    return untried(
-      "no Docker or Podman socket was found; without one, delete the file and run immunity init --from source",
-    )
-  const namespaces = options.isIsolated && !isImage(first) ? findNamespaces() : {}
-  if ("missing" in namespaces) return untried(`${namespaces.missing}. ${withoutIsolation}`)
-  report(notice)
-  let result: Result
+type Place = Omit<TrialOptions, "report" | "isIsolated" | "exploration" | "login" | "given">
+
+export async function chooseByTrial(first: Plan, place: Place, options: InitOptions): Promise<Choice> {
+  const untried = (verdict: Verdict): Choice => ({ plan: first, verdict, remarks: [] })
+  if (isImage(first) && place.engine === undefined)
+    return untried({
+      kind: "untried",
+      because:
+        "no Docker or Podman socket was found; without one, delete the file and run immunity init --from source",
+    })
+  const isIsolated = !options.trialNetwork
+  const namespaces = isIsolated && !isImage(first) ? findNamespaces() : {}
+  if ("missing" in namespaces)
+    return untried({ kind: "untried", because: `${namespaces.missing}. ${withoutIsolation}` })
+  return triedWith(untried, async () => {
+    const { exploration, login, set: given = {} } = options
+    const result = await (async () => {
+      using steps = progress()
+      steps.report(trialNotice)
+      return await runTrial(first, { ...place, isIsolated, exploration, login, given, report: steps.report })
+    })()
+    if (result.kind === "untried") return untried({ kind: "untried", because: result.because })
+    if (result.kind === "stopped")
+      return { plan: result.plan, verdict: fails(result.problem, result.log), remarks: [] }
+    const catalog = catalogOf(scopeOf(place.project, result.plan), result.plan)
+    const isProvided = (name: string): boolean =>
+      name in given ||
+      (place.existing
+        ? name in place.existing.values
+        : productionValue(variableNamed(catalog, name), place.address) !== undefined)
+    return {
+      plan: { ...result.plan, doubts: [] },
+      verdict: verdictOf(result, isProvided, await isApi(result.site?.front, options)),
+      remarks: result.exploration ? [result.exploration.remark] : [],
+    }
+  })
+}
+
+/** A failure of this machine is no verdict on the file. */
+export async function triedWith<T>(untried: (verdict: Verdict) => T, trial: () => Promise<T>): Promise<T> {
   try {
-    result = await runTrial(first, { ...options, report })
+    return await trial()
   } catch (error) {
-    return untried(`the trial run failed on this machine: ${errorText(error)}`)
-  }
-  const catalog = catalogOf(scopeOf(options.project, result.plan), result.plan)
-  const isProvided = (name: string): boolean =>
-    options.existing
-      ? name in options.existing.values
-      : productionValue(variableNamed(catalog, name), result.plan, 0) !== undefined
-  const works = result.kind === "works"
-  return {
-    plan: works ? { ...result.plan, doubts: [] } : result.plan,
-    verdict: verdictOf(result, isProvided),
-    works,
+    if (error instanceof Stop) throw error
+    const because =
+      error instanceof ThrowawayUnavailable
+        ? error.message
+        : `the trial run failed on this machine: ${errorText(error)}`
+    return untried({ kind: "untried", because })
   }
 }
 
-function verdictOf(result: Result, isProvided: (variable: string) => boolean): readonly string[] {
-  if (result.kind === "untried") return [notTried(result.because)]
-  if (result.kind === "stopped") {
-    const log = stripVTControlCharacters(result.log)
-      .replaceAll("\t", "  ")
-      .split(/[\r\n]+/)
-      .filter((line) => !/^\s*$|^\s+at |^npm notice/.test(line))
-    return [
-      ...(log.length > 0 ? ["The log of the trial run ends as follows:"] : []),
-      ...log.slice(-logLines).map((line) => `  | ${line.slice(0, 300)}`),
-      `This file does not work yet: ${result.problem.replace(/\.$/, "")}`,
-      "After a change to the project, the file or production.env, try again with: immunity init --check",
-    ]
-  }
-  const { plan, site, connections } = result
+/** Only the owner knows whether a missing front page is a fault. */
+export async function isApi(
+  front: FrontPage | undefined,
+  { api = false, askForHost }: InitOptions,
+): Promise<boolean> {
+  if (api || !front || !lacksFrontPage(front) || !askForHost) return api
+  const question = `${front.url} returns HTTP ${front.status}. Is this an API without a front page?`
+  return (
+    (await askChoice(question, [
+      ["no", "No, it should show a page"],
+      ["yes", "Yes"],
+    ])) === "yes"
+  )
+}
+
+function verdictOf(result: Works, isProvided: (variable: string) => boolean, isApi: boolean): Verdict {
+  const { plan, site, connections, exploration, log } = result
   const { services: uses = [] } = plan
   const titles = (isCalled: boolean): string =>
     uses
       .flatMap((use) => (isUsed(use, connections) === isCalled ? engines[use.name].title : []))
       .join(" and ")
-  const [page] = site?.pages ?? []
   const others = site?.otherPages.filter((one) => !isBroken(one)).length ?? 0
   const evidence = [
     titles(true) && `it used a disposable ${titles(true)}`,
-    page
+    site
       ? isImage(plan)
         ? "the image started"
-        : `${site?.health?.path} passed the health check`
+        : `${site.health?.path} passed the health check`
       : "it kept running",
-    page && `${page.path} returned HTTP ${page.status}`,
     plan.processes?.length && `${plan.processes.map(({ name }) => name).join(" and ")} kept running`,
     others > 0 && `${others} other ${others === 1 ? "page" : "pages"} loaded`,
   ].filter((part) => typeof part === "string" && part !== "")
-  const isIncomplete = externalUses(plan).length > 0 || plan.variables?.some((name) => !isProvided(name))
-  const condition = isIncomplete ? " once you have provided what is listed below" : ""
-  return [
-    `This file works${condition}: ${new Intl.ListFormat("en").format(evidence.map(String))}.`,
-    ...(titles(false)
-      ? [`It did not connect to ${titles(false)} in the trial, so those variables were not checked.`]
-      : []),
-    result.exploration?.saving ?? "Saving something was not tried.",
-    ...(result.exploration === undefined ? [] : [result.exploration.verdict]),
-  ]
+  return judgeSite(
+    {
+      ...{ isApi, front: site?.front, isSplit: false, leftOut: plan.leftOut ?? [] },
+      recording:
+        exploration?.recording ??
+        (site?.front.isHtml ? "no browser was used" : "its front page is no HTML page"),
+      foreignPaths: plan.paths?.map(({ prefix }) => prefix),
+      explain: (problem) => fails(problem, diagnose(log)?.isError ? log : ""),
+    },
+    {
+      evidence: evidence.map(String),
+      isConditional:
+        externalUses(plan).length > 0 || Boolean(plan.variables?.some((name) => !isProvided(name))),
+      notTried: [
+        ...(titles(false) ? [`the variables of ${titles(false)}, because it did not connect`] : []),
+        ...(site ? ["uploading a file"] : []),
+      ],
+    },
+  )
 }

@@ -29,7 +29,6 @@ export function conclude(
     return stopped(plan, problem, restartFailed)
   }
   const singleton = (coexistence && singletonOf(coexistence)) ?? plan.singleton
-  const missing = site?.pages.slice(1).find(({ status }) => status === 404)
   const refused = causesIn(log).find(({ cause }) => cause?.kind === "read-only")
   const broken = site?.otherPages.find(isBroken)
   const reason = diagnose(pagesLog)
@@ -51,8 +50,6 @@ export function conclude(
       "it listens on all interfaces, so clients can bypass the router; make it listen on $HOST or else 127.0.0.1, or allow only the router's ports in your firewall",
     site?.rejectsOtherHosts &&
       `it rejects unknown host names, so each of its domains must be in ${hostsVariable ?? "its list of allowed hosts"}`,
-    missing &&
-      `its first page refers to ${missing.path}, which returns 404; check that the build creates static files and that the application serves them`,
     site?.development &&
       `its image starts a development server: ${site.development.evidence}. Prefer one for production, such as gunicorn`,
     plan.writable?.includes("/") &&
@@ -64,6 +61,7 @@ export function conclude(
     site,
     connections,
     tableCount,
+    log,
     plan: { ...plan, singleton, drift, notes: [...plan.notes, ...notes] },
   }
 }

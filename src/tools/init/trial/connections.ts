@@ -35,8 +35,6 @@ export function withCalledService(
   { connections }: RunReport,
   { catalog, project }: Context,
 ): Correction | undefined {
-  // A Compose file has all the services of its application.
-  if (plan.leftOut) return undefined
   const called = connections.find(({ service }) => !plan.services?.some(({ name }) => name === service))
   if (!called) return undefined
   const main = mainService(plan)
@@ -64,14 +62,7 @@ export function withUsableService(
         plan: withService(plan, { ...use, expectsTls: true }),
         because: `it expects TLS from ${title}, so the file turns that off`,
       }
-    if (use.declaredAs) {
-      const isRefused = engines[use.name].signs.refusedLogin.test(log + pagesLog)
-      if (!isRefused || !use.asImage) continue
-      return {
-        plan: { ...withoutService(plan, use), imageServices: [...(plan.imageServices ?? []), use.asImage] },
-        because: `it cannot sign in as Immunity's user, so ${title} runs as its image says`,
-      }
-    }
+    if (use.declaredAs) continue
     const isOfBuild = use.variables.some(({ name }) => plan.buildConfig?.includes(name))
     const externalBecause = [
       isOfBuild && outcome.kind === "build-failed" && log.includes(buildHost) && "the build connects to it",

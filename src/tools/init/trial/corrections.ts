@@ -60,8 +60,6 @@ const toolSetting: Rule = ({ plan, outcome, log }) => {
 }
 
 function withVariable(plan: Plan, name: string, { catalog }: Failed): Plan {
-  if (name in plan.env && plan.leftOut) return plan
-  if (plan.imageServices?.some(({ variables }) => name in variables)) return plan
   if (variablesToSet(plan).includes(name))
     return { ...plan, guessedVariables: plan.guessedVariables?.filter((other) => other !== name) }
   const variable = variableNamed(catalog, name)
@@ -75,11 +73,7 @@ function withVariable(plan: Plan, name: string, { catalog }: Failed): Plan {
     }
     return withBuildEnv({ ...plan, env: { ...plan.env, ...setting } }, plan.buildLoadsSettings ? setting : {})
   }
-  // The services of a Compose file are known, so no other is added.
-  const isClosed =
-    plan.leftOut &&
-    !plan.services?.some((one) => one.name === (connectionOf(variable)?.service ?? mainService(plan)?.name))
-  const connection = isClosed ? undefined : connectionOf(variable)
+  const connection = connectionOf(variable)
   const service =
     connection?.service ?? mainService(plan)?.name ?? (namesFile(variable) ? undefined : "postgresql")
   if (!connection || service === undefined) return { ...plan, variables: union(plan.variables, [name]) }

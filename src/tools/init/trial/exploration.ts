@@ -1,10 +1,10 @@
 import { findBrowser, installBrowser } from "../../../browser/find-browser.ts"
-import type { Run } from "../../../core/exploration/run.ts"
 import { type Built, explorationSpec } from "../../../core/exploration/spec.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { ReleaseBrowser, type ReleaseBrowserOptions } from "../../../preflight/exploration/release-browser.ts"
 import type { Plan } from "../plan.ts"
 import { externalUses } from "../variables/declarations.ts"
+import { isExplorable } from "./judge-site.ts"
 import type { Exploration } from "./trial-state.ts"
 
 const trialSteps = 30
@@ -22,7 +22,7 @@ export const standInsOf = (plan: Plan, values: Readonly<Record<string, string>>)
   ),
 })
 
-/** Explores the release briefly. `verdict` says how far that got, or why it is not enabled. */
+/** Explores the release briefly. `remark` says how far that got, or why it is not enabled. */
 export async function tryExploration(
   built: Built,
   options: Pick<ReleaseBrowserOptions, "artifactsIn" | "engine" | "hidden">,
@@ -31,7 +31,7 @@ export async function tryExploration(
   const { explore } = built.policy
   const disabled = (because: string) => ({
     works: false,
-    verdict: `Releases will not be explored in a browser, because ${because}. See docs/analysis/exploration.md`,
+    remark: `Releases will not be explored in a browser, because ${because}. See docs/analysis/exploration.md`,
   })
   if (!explore || "problem" in findBrowser()) return disabled(`there is none; ${installBrowser}`)
   report("Exploring it in a browser")
@@ -41,42 +41,19 @@ export async function tryExploration(
     signal: new AbortController().signal,
   })
   try {
-    const { run, signIn, submittedForms } = await browser.record({ ...candidate, name: "the application" })
+    const recording = await browser.record({ ...candidate, name: "the application" })
+    const { run, signIn, submittedForms } = recording
     const pages = new Set(run.observations.map(({ page }) => page)).size
-    if (run.controls.length === 0 && run.observations.every(({ hasElements }) => !hasElements))
-      return disabled("its first page has no link, button or form")
+    if (!isExplorable(recording))
+      return { ...disabled("its first page has no link, button or form"), recording }
     const reach = `it ${signIn === "succeeded" ? "signed in, " : ""}opened ${pages} ${pages === 1 ? "page" : "pages"} and submitted ${submittedForms} ${submittedForms === 1 ? "form" : "forms"}`
     const advice = signIn === "failed" ? " It could not sign in: set explore.seed and explore.account." : ""
     return {
       works: true,
-      saving: savingIn(run),
-      verdict: `A browser will explore each release. In a short trial, ${reach}.${advice}`,
+      recording,
+      remark: `A browser will explore each release. In a short trial, ${reach}.${advice}`,
     }
   } catch (error) {
     return disabled(errorText(error))
   }
-}
-
-/** A marker on a page that was loaded anew shows that the application has stored what was typed. */
-function savingIn({ observations }: Run): string | undefined {
-  const writes = observations.flatMap(({ requests }) =>
-    requests.filter(({ endpoint }) => !endpoint.startsWith("GET ")),
-  )
-  const failed = writes.find(({ status }) => status >= 500)
-  if (failed)
-    return `Saving was tried, and failed: ${failed.endpoint} returned HTTP ${failed.status}. The trial has no network, which may be the cause.`
-  if (writes.length === 0) return undefined
-  const isStored = observations.some(
-    ({ entered, requests }, at) =>
-      requests.some((request) => writes.includes(request)) &&
-      observations
-        .slice(at)
-        .some(
-          ({ isFresh, markers }) =>
-            isFresh && entered.some(({ marker }) => marker !== undefined && markers.includes(marker)),
-        ),
-  )
-  return isStored
-    ? "Saving was tried: a browser submitted a form, and found its text on a page that it loaded afterwards."
-    : "Saving was tried, but not confirmed: a browser submitted a form, and did not find its text again."
 }

@@ -14,6 +14,7 @@ import {
   withUsableService,
 } from "./connections.ts"
 import { withOtherRelease } from "./corrections.ts"
+import { type FrontPage, frontPageProblem } from "./front-page.ts"
 import { hasMigrations } from "./migration-at-start.ts"
 import { placeWrites } from "./place-writes.ts"
 import { failureOf, problemOf } from "./problems.ts"
@@ -76,16 +77,28 @@ function afterServing(plan: Plan, site: Site | undefined, observation: RunReport
       ? { ...plan, health: site.health.path, healthHost: site.health.host ?? plan.healthHost }
       : plan
   const placed = placeWrites(withoutBuiltFolders(checked, context.files.built), writes, context.files)
-  const problem = missingPart(plan, site, observation, context)
-  if (problem !== undefined) return stopped(withObservedServices(placed, observation), problem, log)
+  const lack = missingPart(plan, site, observation, context)
+  const problem = lack ?? (site && withRemedy(site.front))
+  if (problem !== undefined)
+    return stopped(
+      withObservedServices(placed, observation),
+      problem,
+      (lack ? "" : observation.frontLog) || log,
+    )
   return context.isConfined
     ? conclude(withObservedServices(placed, observation), site, observation, context)
     : { kind: "retry", plan: placed, because: "it runs", isConfined: true }
 }
 
+function withRemedy(front: FrontPage): string | undefined {
+  const problem = frontPageProblem(front)
+  if (front.assets.some((asset) => asset.problem))
+    return `${problem}. Make the build create such files and the application serve them, in Django with WhiteNoise`
+  return front.status === 400 ? `${problem}. Add that host to those that the application allows` : problem
+}
+
 const hasDatabase = (plan: Plan, { hasSqlite, writes }: RunReport): boolean =>
-  Boolean(hasSqlite || mainService(plan) || plan.imageServices?.length) ||
-  writes.some(({ isDatabase }) => isDatabase)
+  Boolean(hasSqlite || mainService(plan)) || writes.some(({ isDatabase }) => isDatabase)
 
 function missingPart(
   plan: Plan,
@@ -94,7 +107,7 @@ function missingPart(
   { project }: Context,
 ): string | undefined {
   if (site && !site.health)
-    return site.pages[0]?.status === 400
+    return site.firstPage.status === 400
       ? "it runs, but responds to every request with HTTP 400, probably because of the host name. Set run.health.host to a name that it accepts"
       : "it runs, but no page passes a health check. Add a route such as /healthz that returns 200 without a sign-in, and set run.health.path to it"
   // An installer that has no database yet will ask for one, and store its address among the code.

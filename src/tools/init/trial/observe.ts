@@ -12,6 +12,7 @@ import type { Throwaway } from "../../../preflight/throwaway/throwaway.ts"
 import { ThrowawayUnavailable } from "../../../preflight/throwaway/unavailable.ts"
 import { changedFiles, sqliteFilesIn } from "./changed-files.ts"
 import { countTables } from "./count-tables.ts"
+import { loadFrontPage } from "./front-page.ts"
 import type { Coexistence, Failure, RunReport, RunRequest, Site, Write } from "./run-report.ts"
 import { isBroken } from "./run-report.ts"
 import { SiteClient } from "./site.ts"
@@ -70,14 +71,22 @@ async function observeRun(
   const { address = "" } = await runner.describe("first")
   const client = new SiteClient(address)
   const page = run.health.runs ? undefined : await client.loadFirstPage()
-  // The search for a health check logs errors of its own.
-  const log = withPageText(await runner.log("first"), page?.pages[0]?.errorText)
-  const site = page && {
-    ...page,
-    ...(await healthOf(runner, client, run, request.paths)),
-    // A container has to, and its port is published only on loopback.
-    listensEverywhere: !run.fromDockerfile && listensEverywhere(await runner.sockets("first")),
-  }
+  // The later requests log errors of their own.
+  const logOfPage = await runner.log("first")
+  const log = withPageText(logOfPage, page?.firstPage.errorText)
+  // Without a domain, only a health check reaches an application that insists on HTTPS.
+  const url = page?.redirectsToHttps ? request.url.replace(/^http:(.*):\d+$/, "https:$1") : request.url
+  const front = page && (await loadFrontPage(address, url, request.login))
+  const frontLog = (await runner.log("first")).replace(logOfPage, "")
+  const site = page &&
+    front && {
+      ...page,
+      front,
+      ...(await client.provoke()),
+      ...(await healthOf(runner, client, run, request.paths)),
+      // A container has to, and its port is published only on loopback.
+      listensEverywhere: !run.fromDockerfile && listensEverywhere(await runner.sockets("first")),
+    }
   await setTimeout(settleMs)
   const { state, exit } = await runner.describe("first")
   const logBefore = await runner.log("first")
@@ -101,6 +110,7 @@ async function observeRun(
     outcome: { kind: "running", site: site && { ...site, otherPages } },
     log,
     pagesLog,
+    frontLog,
     writes,
     coexistence,
     tableCountBeforeStart,

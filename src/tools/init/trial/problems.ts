@@ -21,8 +21,8 @@ export function problemOf(outcome: Outcome, isImage: boolean): string | undefine
     default: {
       if (outcome.site?.imageProblem && !outcome.site.health)
         return `its health check fails: ${outcome.site.imageProblem}`
-      const broken = outcome.site?.pages.find(isBroken)
-      return broken && failureOf(broken)
+      const page = outcome.site?.firstPage
+      return page && isBroken(page) ? failureOf(page) : undefined
     }
   }
 }

@@ -27,21 +27,15 @@ export function unfitForProduction(
           `${because}. No variable was found that turns that off; change the project's settings, such as DEBUG = False in Django`,
         )
   }
-  const [first, ...assets] = site?.pages ?? []
   const absentPage =
-    first?.status === 404 ? /ENOENT.*?(?:\/app\/)([^']*index\.html)'/.exec(log)?.[1] : undefined
+    site?.firstPage.status === 404 ? /ENOENT.*?(?:\/app\/)([^']*index\.html)'/.exec(log)?.[1] : undefined
   if (absentPage !== undefined)
     return stopped(
       plan,
       `it serves ${absentPage}, which the build does not create. Add the front end's build to ${isImage(plan) ? "the Dockerfile" : "build.command"}`,
       log,
     )
-  if (assets.length < 2 || assets.some(({ status }) => status < 400)) return undefined
-  return stopped(
-    plan,
-    `none of its first page's scripts and styles is served, such as ${assets[0]?.path}. Make the build create them and the application serve them, in Django with WhiteNoise`,
-    log,
-  )
+  return undefined
 }
 
 function withoutDebug(plan: Plan, { catalog }: Context): Plan | undefined {

@@ -18,7 +18,7 @@ export function reductionsOf(plan: Plan, catalog: Catalog): readonly Reduction[]
   const size = Math.ceil(groups.length / maxGroups)
   const batches = Map.groupBy(groups, (_, index) => Math.floor(index / size))
   return [
-    ...(plan.leftOut ? [] : (plan.services ?? [])).flatMap((use) => withoutOptionalCache(use, catalog)),
+    ...(plan.services ?? []).flatMap((use) => withoutOptionalCache(use, catalog)),
     ...[...batches.values()].map((batch) => withoutVariables(batch.flat())),
   ]
 }

@@ -4,6 +4,7 @@ import type { EngineName } from "../../../data/engines/index.ts"
 import type { InstanceSockets } from "../../../ports/compute.ts"
 import type { Connection } from "../../../preflight/throwaway/routes.ts"
 import type { DevelopmentSign } from "./development-mode.ts"
+import type { FrontPage, Login } from "./front-page.ts"
 
 /** One run of a built release. */
 export type RunRequest = {
@@ -24,6 +25,9 @@ export type RunRequest = {
   /** Candidates for the health check, the preferred one first. */
   readonly paths: readonly string[]
   readonly sqlService: EngineName | undefined
+  /** Production's origin. */
+  readonly url: string
+  readonly login: Login | undefined
   /** Paths that its code may serve. */
   readonly routes: readonly string[]
 }
@@ -48,8 +52,10 @@ export const isBroken = ({ status, errorText }: Page): boolean =>
 export type Site = {
   /** Undefined if no candidate passes the health check. */
   readonly health: { readonly path: string; readonly host: string | undefined } | undefined
-  /** The first page after its redirects, followed by some of its scripts and styles. */
-  readonly pages: readonly Page[]
+  /** The first page after its redirects, under any host name that the application accepts. */
+  readonly firstPage: Page
+  /** The same, as a visitor of production gets it. */
+  readonly front: FrontPage
   /** Pages that the first one links to, and routes of the code. They are not loaded after a failure. */
   readonly otherPages: readonly Page[]
   readonly development: DevelopmentSign | undefined
@@ -90,6 +96,8 @@ export type RunReport = {
   readonly hasSqlite?: boolean | undefined
   /** The output while the other pages were loaded, if one of them failed. */
   readonly pagesLog?: string | undefined
+  /** The output while the front page was loaded. */
+  readonly frontLog?: string | undefined
   /** The rest is observed only in a confined run that serves. */
   readonly coexistence?: Coexistence | undefined
 }

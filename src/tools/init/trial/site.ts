@@ -1,9 +1,9 @@
 import { setTimeout } from "node:timers/promises"
-import { Parser } from "htmlparser2"
 import { get, type Response } from "../../../preflight/throwaway/runner/get.ts"
 import { union } from "../plan.ts"
 import { isHarmless, isHealthRoute } from "../routes.ts"
 import { type DevelopmentSign, developmentSignIn } from "./development-mode.ts"
+import { referencesIn } from "./front-page.ts"
 import type { Page, Site } from "./run-report.ts"
 
 /** Some routes never respond to a request without the right parameters. */
@@ -11,7 +11,6 @@ const guessTimeoutMs = 5_000
 /** For an application that limits its requests per second. */
 const [maxPauses, pauseMs] = [20, 1_000]
 const maxRedirects = 5
-const maxAssets = 4
 const maxOtherPages = 8
 const maxErrorPage = 1_500
 const unknownPath = "/immunity-trial-unknown"
@@ -35,25 +34,29 @@ export class SiteClient {
     this.#origin = `http://${address}`
   }
 
-  async loadFirstPage(): Promise<Omit<Site, "health" | "otherPages">> {
+  async loadFirstPage(): Promise<Pick<Site, "firstPage" | "redirectsToHttps" | "isInstaller">> {
     if (isRejection((await this.#visit("/")).status)) this.#origin = "http://localhost"
     const plain = await this.#visit("/")
     const redirectsToHttps = String(plain.headers.location).startsWith(`https://${plain.url.hostname}`)
     if (redirectsToHttps) this.#origin = this.#origin.replace("http:", "https:")
-    const first = redirectsToHttps ? await this.#visit("/") : plain
-    const references = first.status === 200 ? referencesIn(first.body, first.url) : []
-    const isAsset = (target: string): boolean => /\.(m?js|css)(\?|$)/.test(target)
-    this.#links = references.filter((target) => !/\.(?!php|html)\w{2,5}(\?|$)/.test(target))
-    const pages: Page[] = [pageOf(first.url.pathname, first)]
-    for (const asset of references.filter(isAsset).slice(0, maxAssets))
-      pages.push({ path: asset.replace(/\?.*/, ""), status: (await this.#visit(asset)).status })
-    const foreign = await this.#browse(new URL("/", this.#origin.replace(/\/\/.*/, "//trial.example")))
+    const first = await this.#visit("/")
+    this.#links = (first.status === 200 ? referencesIn(first.body, first.url).links : [])
+      .flatMap((link) => (link.startsWith(`${first.url.origin}/`) ? link.slice(first.url.origin.length) : []))
+      .filter((target) => !/\.(?!php|html)\w{2,5}(\?|$)/.test(target))
     return {
-      pages,
+      firstPage: pageOf(first.url.pathname, first),
       redirectsToHttps,
       isInstaller:
         /install|setup/i.test(first.url.pathname) ||
         /<title>[^<]{0,80}\binstall(ation|er)?\b/i.test(first.body),
+    }
+  }
+
+  /** Requests what the application is meant to refuse, so the errors that it logs meanwhile explain nothing. */
+  async provoke(): Promise<Pick<Site, "rejectsOtherHosts" | "development">> {
+    const first = await this.#visit("/")
+    const foreign = await this.#browse(new URL("/", this.#origin.replace(/\/\/.*/, "//trial.example")))
+    return {
       rejectsOtherHosts: !isRejection(first.status) && isRejection(foreign.status),
       development: this.#developmentSign(first, await this.#visit(unknownPath, guessTimeoutMs)),
     }
@@ -166,20 +169,4 @@ function pageOf(path: string, { status, headers, body }: Response): Page {
     !/<(form|script)\b/.test(body)
   const errorText = status >= 500 || (status === 200 && isBare) ? exception.exec(text)?.[0] : undefined
   return { path, status, errorText }
-}
-
-/** The paths of a page's links, scripts and styles on its own site. */
-function referencesIn(html: string, page: URL): readonly string[] {
-  const links: string[] = []
-  let base: URL | null = null
-  const onopentag = (tag: string, { href, src }: Readonly<Record<string, string>>): void => {
-    const link = src ?? href
-    if (tag === "base") base ??= URL.parse(link ?? "", page)
-    else if (link && !link.includes("#")) links.push(link)
-  }
-  new Parser({ onopentag }).end(html)
-  const urls = links
-    .flatMap((link) => URL.parse(link, base ?? page) ?? [])
-    .filter(({ origin }) => origin === page.origin)
-  return union(urls.map(({ pathname, search }) => pathname + search))
 }

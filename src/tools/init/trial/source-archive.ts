@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process"
 import { lstatSync, mkdirSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
+import { foldersAbove } from "../../../config/compose/paths.ts"
 import { keptByGit, type Project } from "../project.ts"
 import { envFile } from "../variables/catalog.ts"
 
@@ -23,27 +24,44 @@ const withoutConnections = (env: string): string =>
     )
     .join("\n")
 
-/** Packs the files that a commit would contain now, and returns the path of the archive. */
-export function archiveSource(folder: string, project: Project, into: string): string {
+/**
+ * Packs the files that a commit would contain now, and returns the path of the archive. They have the modes that
+ * `git archive` gives them, because an image's layers are reused only for equal ones.
+ */
+export function archiveSource(
+  folder: string,
+  project: Project,
+  into: string,
+  { hidesDatabases }: { readonly hidesDatabases: boolean },
+): string {
   const [archive, edited] = [join(into, "source.tar"), join(into, "env-files")]
   const files = (keptByGit(folder) ?? project.files).filter((file) =>
     lstatSync(join(folder, file), { throwIfNoEntry: false }),
   )
-  const tar = (mode: string, from: string, names: readonly string[]): void =>
-    void execFileSync("tar", [mode, "-f", archive, "-C", from, "--exclude=.git", "--null", "-T", "-"], {
-      input: names.map((name) => `./${name}\0`).join(""),
-      stdio: ["pipe", "ignore", "pipe"],
-    })
+  const tar = (mode: readonly string[], from: string, names: readonly string[]): void =>
+    void execFileSync(
+      "tar",
+      [...mode, "-f", archive, "-C", from, ...gitModes, "--exclude=.git", "--null", "-T", "-"],
+      {
+        input: names.map((name) => `./${name}\0`).join(""),
+        stdio: ["pipe", "ignore", "pipe"],
+      },
+    )
+  const isEdited = (file: string): boolean => hidesDatabases && envFile.test(file)
+  tar(["-c", "--no-recursion"], folder, [...new Set(files.flatMap(foldersAbove))])
   tar(
-    "-c",
+    ["-r"],
     folder,
-    files.filter((file) => !envFile.test(file)),
+    files.filter((file) => !isEdited(file)),
   )
-  const envFiles = files.filter((file) => envFile.test(file))
+  const envFiles = files.filter(isEdited)
   for (const file of envFiles) {
     mkdirSync(dirname(join(edited, file)), { recursive: true })
     writeFileSync(join(edited, file), withoutConnections(project.read(file) ?? ""))
   }
-  if (envFiles.length > 0) tar("-r", edited, envFiles)
+  if (envFiles.length > 0) tar(["-r"], edited, envFiles)
   return archive
 }
+
+/** Only GNU tar has this option. */
+const gitModes = process.platform === "linux" ? ["--mode=a=rX,ug+w,a-s"] : []

@@ -1,3 +1,4 @@
+import type { Recording } from "../../../core/exploration/run.ts"
 import type { Connection } from "../../../preflight/throwaway/routes.ts"
 import type { Plan } from "../plan.ts"
 import type { Project } from "../project.ts"
@@ -17,12 +18,13 @@ export type Works = {
   readonly plan: Plan
   readonly site: Site | undefined
   readonly connections: readonly Connection[]
+  readonly log: string
   readonly tableCount?: number | undefined
   readonly exploration?: Exploration | undefined
 }
 
-/** `verdict`: a sentence about the trial of an exploration. `saving`: one about the forms that it submitted. */
-export type Exploration = { readonly verdict: string; readonly saving?: string | undefined }
+/** `remark`: a sentence about the key `explore`. Without a `recording`, no browser has used the application. */
+export type Exploration = { readonly remark: string; readonly recording?: Recording | undefined }
 
 /** `untried`: this machine lacks something that the trial needs. */
 export type Result =

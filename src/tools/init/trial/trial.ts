@@ -9,16 +9,19 @@ import { throwawayFolder } from "../../../preflight/throwaway/folder.ts"
 import { Builds } from "../../../preflight/throwaway/runner/builds.ts"
 import { openThrowaway, openUnisolated } from "../../../preflight/throwaway/throwaway.ts"
 import { ThrowawayUnavailable } from "../../../preflight/throwaway/unavailable.ts"
+import type { InitOptions } from "../description.ts"
 import { databaseFolder } from "../folders.ts"
 import { isImage, isStatic, type Plan, union } from "../plan.ts"
 import type { Project } from "../project.ts"
 import { routesOf } from "../routes.ts"
 import { sourceOf } from "../source.ts"
-import { attributed } from "../sources.ts"
+import { attributed, byTrial } from "../sources.ts"
 import { catalogOf, variableNamed } from "../variables/catalog.ts"
+import { productionValue } from "../variables/checklist.ts"
 import { scopeOf } from "../variables/configuration.ts"
 import { connectionValues, externalUses, withoutDeclaredVariables } from "../variables/declarations.ts"
-import { standInFor } from "../variables/settings.ts"
+import type { OwnAddress } from "../variables/own-address.ts"
+import { kindOf, standInFor } from "../variables/settings.ts"
 import { sqlService } from "./connections.ts"
 import { standInsOf, tryExploration } from "./exploration.ts"
 import {
@@ -46,8 +49,11 @@ export type TrialOptions = {
   readonly engine: string | undefined
   /** It runs in a throwaway environment. */
   readonly isIsolated: boolean
-  /** The file gets `explore` after a trial of its own, without one, or not at all. */
-  readonly exploration: "try" | "assume" | "none"
+  readonly exploration: InitOptions["exploration"]
+  readonly address: OwnAddress
+  readonly login: InitOptions["login"]
+  /** The owner's values. */
+  readonly given: Plan["env"]
   /** For an existing file, which `policyOf` always returns: the values of production.env, and the lines of a plan's keys. */
   readonly existing?:
     | { readonly values: Plan["env"]; readonly linesOf: (plan: Plan) => readonly string[] }
@@ -93,7 +99,8 @@ class Trial {
       app,
       engine,
       isIsolated,
-      source: archiveSource(folder, options.project, dir),
+      source: archiveSource(folder, options.project, dir, { hidesDatabases: true }),
+      keepsImages: options.exploration !== "assume",
     })
     this.#first = first
     this.#options = options
@@ -125,7 +132,7 @@ class Trial {
         isConfined,
         hasServed,
       })
-      const next = attributed(plan, step.plan, "the trial run")
+      const next = attributed(plan, step.plan, byTrial)
       const edits = step.kind === "stopped" ? [] : this.#editsFor(next)
       const because = step.kind === "retry" ? step.because : "it runs, but not as the file says"
       if (edits.length > 0) return stopped(plan, `${because}. It needs ${edits.join("; ")}`, observation.log)
@@ -156,7 +163,7 @@ class Trial {
     if (!migratesAtStart(result) || (commands.length === 0 && !hasMigrations(this.#known.project)))
       return result
     for (const release of this.#options.isIsolated ? commands : []) {
-      const plan = attributed(result.plan, { ...result.plan, release }, "the trial run")
+      const plan = attributed(result.plan, { ...result.plan, release }, byTrial)
       const policy = this.#options.policyOf(plan)
       if (typeof policy === "string") continue
       this.#options.report(`  it migrates when it starts; trying that as a release command: ${release}`)
@@ -187,7 +194,10 @@ class Trial {
     if (!isIsolated || !result.site || exploration === "none") return result
     // An exploration lacks the applications behind these paths, so each new call to them would look like a fault.
     if (result.plan.paths) return result
-    const plan = { ...result.plan, explore: standInsOf(result.plan, this.#valuesOf(result.plan, false)) }
+    const plan = {
+      ...result.plan,
+      explore: standInsOf(result.plan, this.#valuesOf(result.plan, false, false)),
+    }
     const policy = policyOf(plan)
     if (typeof policy === "string" || !policy.explore) return result
     if (exploration === "assume") return { ...result, plan }
@@ -213,16 +223,24 @@ class Trial {
     return { ...result, plan: { ...plan, notes: [...plan.notes, note] } }
   }
 
-  #valuesOf(plan: Plan, isBuild: boolean): Readonly<Record<string, string>> {
+  /** An exploration is not `isOfProduction`: it has an address of its own, and its values are committed. */
+  #valuesOf(plan: Plan, isBuild: boolean, isOfProduction = !isBuild): Readonly<Record<string, string>> {
     const names = withoutDeclaredVariables(plan).variables ?? []
     for (const name of names.filter((one) => !this.#standIns.has(one)))
       this.#standIns.set(name, standInFor(variableNamed(this.#known.catalog, name)))
+    const { address, isIsolated, existing, given } = this.#options
+    const addresses = names.flatMap((name) => {
+      const variable = variableNamed(this.#known.catalog, name)
+      const value = /^(address|hosts)$/.test(kindOf(variable)) && productionValue(variable, address)
+      return value ? [[name, value]] : []
+    })
     return {
       ...Object.fromEntries([...this.#standIns].filter(([name]) => names.includes(name))),
+      ...(isOfProduction && Object.fromEntries(addresses)),
       // Real values are safe only where there is no network.
-      ...(!isBuild && this.#options.isIsolated && this.#options.existing?.values),
+      ...(!isBuild && isIsolated && isOfProduction && { ...existing?.values, ...given }),
       // With a network, the stand-in address would be this machine's.
-      ...connectionValues(externalUses(plan), isBuild || !this.#options.isIsolated),
+      ...connectionValues(externalUses(plan), isBuild || !isIsolated),
     }
   }
 
@@ -279,6 +297,8 @@ class Trial {
       processes: policy.processes ?? [],
       variables: { ...this.#valuesOf(plan, false), ...throwaway.variablesOf(policy.run.services) },
       purpose,
+      url: this.#options.address.origin,
+      login: this.#options.login,
       paths: union([plan.health ?? "/"], usualPaths, this.#routes),
       routes: this.#routes,
       sqlService: sqlService(plan)?.name,

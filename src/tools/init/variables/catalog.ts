@@ -1,4 +1,4 @@
-import { noVariables, readEnvFile } from "../../../config/compose/env-files.ts"
+import { readEnvFile } from "../../../config/compose/env-files.ts"
 import { isReservedVariable } from "../../../core/releases/job-variables.ts"
 import type { Plan } from "../plan.ts"
 import type { Project } from "../project.ts"
@@ -8,11 +8,11 @@ import { type Read, readsIn } from "./reads.ts"
 /** An environment variable, as a project's files describe it. */
 export type Variable = {
   readonly name: string
-  /** From an example file or a Compose file, or else the default in the code. */
+  /** From an example file, or else the default in the code. */
   readonly example: string | undefined
   /** Many of the project's variables begin with the same word as this one, so that names the application. */
   readonly hasOwnPrefix?: boolean
-  /** An image or a Compose file sets it. If it is a secret, that value is as public as a default in the code. */
+  /** An image sets it. If it is a secret, that value is as public as a default in the code. */
   readonly isPreset?: boolean
   /** The file that documents it. */
   readonly documentedIn: string | undefined
@@ -35,19 +35,15 @@ const forDevelopment =
 const notConfiguration =
   /^(NODE_(ENV|OPTIONS|PATH|APP_INSTANCE)|CI|TZ|PWD|DEV|PROD|MODE|SSR|DYNO|HOSTNAME|ANALYZE|NEXT_(RUNTIME|PHASE)|FLASK_(APP|RUN_\w+)|DJANGO_SETTINGS_MODULE|SKIP_ENV_VALIDATION)$|^(VERCEL|NETLIFY|RENDER|RAILWAY|FLY|HEROKU|COMPOSE|PYTHON|NPM|npm|BUNDLE)(_|$)/
 
-/** The variables that a project reads or documents, and those that its Compose file gives values to. */
-export function catalogOf(
-  project: Project,
-  { by = "", examples: given = {}, preset = [] }: Partial<Plan> = {},
-): Catalog {
+/** The variables that a project reads or documents. */
+export function catalogOf(project: Project, { preset = [] }: Partial<Plan> = {}): Catalog {
   const files = project.files.filter((file) => !isTest(file) && !/(^|\/)(\.|site-)packages\//.test(file))
   const texts = files
     .filter((file) => (isSource(file) || settingsFile.test(file)) && !forDevelopment.test(file))
     .map((file) => project.read(file) ?? "")
   const reads = Map.groupBy(texts.flatMap(readsIn), ({ name }) => name)
   const mentioned = new Set(texts.flatMap((text) => text.match(/\b[A-Z][A-Z\d_]{1,80}\b/g) ?? []))
-  const declared = Object.entries(given).map(([name, value]) => ({ name, value, file: by }))
-  const examples = Map.groupBy([...declared, ...examplesIn(project, files)], ({ name }) => name)
+  const examples = Map.groupBy(examplesIn(project, files), ({ name }) => name)
   const names = [...new Set([...examples.keys(), ...reads.keys()])]
   const byPrefix = Map.groupBy(names, (name) => name.split("_")[0])
   return names
@@ -70,7 +66,7 @@ export function catalogOf(
         isCommitted: documented.some(
           ({ file, value }) => /(^|\/)\.env(\.production)?$/.test(file) && value !== "",
         ),
-        use: own.length > 0 ? useByReads : mentioned.has(name) || name in given ? "unknown" : "none",
+        use: own.length > 0 ? useByReads : mentioned.has(name) ? "unknown" : "none",
         reads: own,
       }
     })
@@ -107,7 +103,7 @@ function examplesIn(project: Project, files: readonly string[]): readonly Exampl
     .filter((file) => (envFile.test(file) || isReadme(file)) && !/\b(test|testing|ci|e2e)\b/.test(file))
     .toSorted((a, b) => rank(a) - rank(b) || a.length - b.length)
     .flatMap((file) =>
-      [...readEnvFile({ ...project, read }, file, noVariables)].map(([name, { text, unset }]) => ({
+      [...readEnvFile({ ...project, read }, file)].map(([name, { text, unset }]) => ({
         name,
         value: unset.length > 0 && !text.includes("://") ? "" : text,
         file,

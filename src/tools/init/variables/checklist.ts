@@ -1,8 +1,7 @@
-import { placeholder } from "../../../core/model/services.ts"
-import { shellQuoted } from "../../../core/model/shell.ts"
-import { isSetting, ownAddress } from "../../../core/model/variable-kinds.ts"
+import { isSetting } from "../../../core/model/variable-kinds.ts"
 import { engines } from "../../../data/engines/index.ts"
 import { type ConnectionVariable, type Plan, type ServiceUse, variablesToSet } from "../plan.ts"
+import type { Line } from "../production-env.ts"
 import type { Catalog, Variable } from "./catalog.ts"
 import { variableNamed } from "./catalog.ts"
 import { cutUrl } from "./connections.ts"
@@ -13,56 +12,29 @@ import {
   whyExternal,
   withoutDeclaredVariables,
 } from "./declarations.ts"
+import { isOwnAddress, namesLocalhost, type OwnAddress, withOwnAddress } from "./own-address.ts"
 import { furtherVariables, kindOf, localHosts, randomSecret } from "./settings.ts"
 
 const maxFurther = 12
 
-/** `isOpen`: the user must supply its value. `isSecret`: it has a generated one, which is not shown. */
-export type Line = {
-  readonly name: string
-  readonly text: string
-  readonly isOpen?: boolean
-  readonly isSecret?: boolean
-}
-
-/** The lines of production.env. Those that only the user can fill in are comments. */
-export function configurationLines(
-  plan: Plan,
-  catalog: Catalog,
-  port: number,
-  host?: string,
-): readonly Line[] {
+/** The lines of production.env. */
+export function configurationLines(plan: Plan, catalog: Catalog, address: OwnAddress): readonly Line[] {
   const { variables = [] } = withoutDeclaredVariables(plan)
   return [
-    ...externalUses(plan).flatMap((use) =>
-      use.variables.map((variable) => ({
-        name: variable.name,
-        text: connectionLine(use, variable),
-        isOpen: true,
-      })),
-    ),
-    ...variables.map((name) => settingLine(variableNamed(catalog, name), plan, port, host)),
+    ...externalUses(plan).flatMap((use) => use.variables.map((variable) => connectionLine(use, variable))),
+    ...variables.map((name) => settingLine(variableNamed(catalog, name), address)),
   ]
 }
 
 /** The servers that the application gets or needs, and the variables that it may need besides. */
 export function checklist(plan: Plan, catalog: Catalog, isTried: boolean): readonly string[] {
-  const { env, imageServices = [] } = plan
-  const known = [
-    variablesToSet(plan),
-    Object.keys(env),
-    ...imageServices.map(({ variables }) => Object.keys(variables)),
-  ].flat()
+  const known = [...variablesToSet(plan), ...Object.keys(plan.env)]
   const further = furtherVariables(catalog, known).filter(
     (name) => variableNamed(catalog, name).use === "required",
   )
   const more = further.length > maxFurther ? ` and ${further.length - maxFurther} more` : ""
   return [
     ...declarationLines(declarationsOf(plan)),
-    ...imageServices.map(
-      ({ name, image, env: own, args }) =>
-        `Each region gets its own ${name}, from the image ${image}.${[...Object.values(own), ...args].some((text) => text.includes(placeholder("password"))) ? "" : " It has no password, so other programs on the server can use it."}`,
-    ),
     ...externalUses(plan).map((use) => serviceLine(use, whyExternal(use, plan))),
     ...(further.length > 0
       ? [
@@ -103,63 +75,47 @@ function serviceLine(
 function connectionLine(
   { name: service, databases }: ServiceUse,
   { name, part, scheme, endsWith }: ConnectionVariable,
-): string {
+): Line {
   const { title, port, schemes, sql } = engines[service]
   const database = service === "redis" ? "0" : (databases?.[0] ?? "DATABASE")
   const login = sql && !scheme?.startsWith("jdbc:") ? "USER:PASSWORD@" : ""
   const url = cutUrl(`${scheme ?? schemes[0]}://${login}HOST:${port}/${database}`, endsWith)
-  if (part === "url") return `${name}=${url}${endsWith ? "   # the application appends the database" : ""}`
-  return `${name}=${part === "port" ? port : ""}   # ${title}: ${part}`
+  return part === "url"
+    ? {
+        name,
+        value: undefined,
+        example: url,
+        comment: endsWith ? "the application appends the database" : "",
+      }
+    : { name, value: undefined, example: part === "port" ? String(port) : "", comment: `${title}: ${part}` }
 }
 
-function settingLine(variable: Variable, plan: Plan, port: number, host: string | undefined): Line {
-  const { name, documentedIn } = variable
-  const [kind, value] = [kindOf(variable), productionValue(variable, plan, port, host)]
+function settingLine(variable: Variable, address: OwnAddress): Line {
+  const { name, documentedIn, example = "" } = variable
+  const [kind, value] = [kindOf(variable), productionValue(variable, address)]
   if (value === undefined)
-    return {
-      name,
-      text: `${name}=   # your own value${documentedIn ? `; see ${documentedIn}` : ""}`,
-      isOpen: true,
-    }
+    return { name, value, comment: `your own value${documentedIn ? `; see ${documentedIn}` : ""}` }
+  if (kind === "secret") return { name, value, comment: "generated", isSecret: true }
   const comment =
-    kind === "secret"
-      ? "generated"
-      : host && value.includes(host)
+    kind === "example"
+      ? `as in ${documentedIn ?? "the code"}`
+      : address.origin.startsWith("https:")
         ? "from the domain"
         : kind === "hosts"
           ? "add your host name; health checks need these two"
-          : value.includes(`localhost:${port}`)
-            ? "replace it when the application has a host name"
-            : `as in ${documentedIn ?? "the code"}`
-  const quoted = /[\s#"]/.test(value) ? shellQuoted(value) : value
-  const scope = kind === "secret" || isSetting(name, value) ? "" : "all regions; "
-  return { name, text: `${name}=${quoted}   # ${scope}${comment}`, isSecret: kind === "secret" }
+          : "replace it when the application has a host name"
+  const former = namesLocalhost(example) && value !== example ? example : undefined
+  return { name, value, comment, former, isShared: !isSetting(name, value) }
 }
 
-/** A value with which production works at its domain or else its port; undefined if only the user has one. */
-export function productionValue(
-  variable: Variable,
-  { examples = {} }: Plan,
-  port: number,
-  host?: string,
-): string | undefined {
+/** A value with which production works at its address; undefined if only the user has one. */
+export function productionValue(variable: Variable, address: OwnAddress): string | undefined {
   const { name, example = "" } = variable
   const kind = kindOf(variable)
   if (kind === "secret") return randomSecret(variable)
-  if (kind === "hosts") return localHosts(variable, host)
-  if (kind === "credential") return undefined
-  const isOwn =
-    name in examples
-      ? examples[name] !== "" || kind === "address"
-      : kind === "address" && ownAddress.test(name)
-  if (!isOwn) return kind === "example" && !(name in examples) ? example : undefined
-  const local = /(?:[\w.-]*localhost|127\.0\.0\.1|0\.0\.0\.0)(:\d+)?/
-  const [scheme, own] = host ? ["https", host] : ["http", `localhost:${port}`]
-  if (local.test(example) && !example.includes("${")) {
-    const value = example.replace(local, own)
-    return host
-      ? value.replace(`http://${host}`, `https://${host}`).replace(`ws://${host}`, `wss://${host}`)
-      : value
-  }
-  return example.startsWith("[") ? `["${scheme}://${own}"]` : `${scheme}://${own}`
+  if (kind === "hosts") return localHosts(variable, new URL(address.origin).hostname)
+  if (kind === "example") return example
+  if (kind !== "address" || !isOwnAddress(name)) return undefined
+  if (namesLocalhost(example) && !example.includes("${")) return withOwnAddress(name, example, address)
+  return example.startsWith("[") ? `["${address.origin}"]` : address.origin
 }

@@ -1,6 +1,6 @@
 import { type EngineName, engineNames, engines } from "../../../data/engines/index.ts"
 import { type ConnectionPart, connectionParts } from "../../../preflight/throwaway/stand-ins.ts"
-import { composeFile } from "../compose/read.ts"
+import { composeFile } from "../compose/files.ts"
 import type { ConnectionVariable, ServiceUse } from "../plan.ts"
 import type { Project } from "../project.ts"
 import { isTest } from "../source.ts"

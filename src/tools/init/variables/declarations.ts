@@ -11,9 +11,6 @@ type Uses = Pick<Plan, "start" | "services" | "externalBecause">
 export type Declaration = {
   readonly name: string
   readonly family: EngineName
-  /** Absent: this machine's version. */
-  readonly engine?: string
-  readonly image?: string | undefined
   readonly variables: Variables
   /** `variables` is the default of its engine. */
   readonly isUsual: boolean
@@ -35,7 +32,7 @@ export function whyExternal(use: ServiceUse, plan: Uses): string | undefined {
 }
 
 /** Why the application's variables cannot lead it to a declared engine. */
-export function whyUnusable(use: ServiceUse, isContainer: boolean): string | undefined {
+function whyUnusable(use: ServiceUse, isContainer: boolean): string | undefined {
   // Only a whole URL can carry the options with which MongoDB's drivers sign in.
   if (use.name === "mongodb" && !use.variables.some(({ part, endsWith }) => part === "url" && !endsWith))
     return "no variable holds its whole URL"
@@ -52,7 +49,6 @@ function neededParts({ name, variables }: ServiceUse, isContainer: boolean): rea
   const url = variables.find(({ part }) => part === "url")
   const login = name === "redis" ? (["password"] as const) : (["password", "user"] as const)
   const database = name === "redis" ? [] : (["database"] as const)
-  if (url?.template?.includes(placeholder("password"))) return []
   if (url) return [...(isJdbc(url) ? login : []), ...(url.endsWith ? database : [])]
   return ["host", ...login, ...database, ...(isContainer || name === "postgresql" ? [] : (["port"] as const))]
 }
@@ -73,7 +69,7 @@ export function declarationsOf(plan: Uses): readonly Declaration[] {
     const isUsual =
       Object.keys(variables).length === 1 &&
       variables[serviceEngines[use.name].variable] === placeholder("url")
-    return { name: use === main ? "db" : use.name, family: use.name, variables, isUsual, ...use.declaredAs }
+    return { name: use.declaredAs ?? (use === main ? "db" : use.name), family: use.name, variables, isUsual }
   })
 }
 
@@ -108,11 +104,9 @@ export const connectionValues = (uses: readonly ServiceUse[], isBuild: boolean):
 
 /** Only its service may set a variable. A build belongs to no region, so one that needs it gets an address that leads nowhere. */
 export function withoutDeclaredVariables<
-  Found extends Uses & Pick<Plan, "imageServices" | "env" | "buildEnv" | "buildConfig" | "variables">,
+  Found extends Uses & Pick<Plan, "env" | "buildEnv" | "buildConfig" | "variables">,
 >(plan: Found): Found {
-  const declared = [...declarationsOf(plan), ...(plan.imageServices ?? [])].flatMap(({ variables }) =>
-    Object.keys(variables),
-  )
+  const declared = declarationsOf(plan).flatMap(({ variables }) => Object.keys(variables))
   const isFree = (name: string): boolean => !declared.includes(name)
   const ofBuild = Object.entries(connectionValues(declaredUses(plan), true)).filter(([name]) =>
     plan.buildConfig?.includes(name),

@@ -10,6 +10,7 @@ import {
 import { secretStandIn } from "../../../preflight/throwaway/stand-ins.ts"
 import type { Catalog, Variable } from "./catalog.ts"
 import { connectionOf } from "./connections.ts"
+import { isOwnAddress, namesLocalhost } from "./own-address.ts"
 
 /**
  * Where the value of a variable comes from. A `secret` is the application's own and can be random, whereas a
@@ -35,7 +36,11 @@ export function kindOf({
   if (/ALLOWED_HOSTS$/.test(name)) return "hosts"
   if (namesSecret(name)) return isOwnSecret(name, hasOwnPrefix) ? "secret" : "credential"
   const isLocal = /^https?:\/\/([\w.-]*localhost|127\.0\.0\.1|0\.0\.0\.0)\b/.test(example)
-  if (isLocal || (ownAddress.test(name) && (/^(\[\])?$/.test(example) || placeholder.test(example))))
+  if (
+    isLocal ||
+    (isOwnAddress(name) && namesLocalhost(example)) ||
+    (ownAddress.test(name) && (/^(\[\])?$/.test(example) || placeholder.test(example)))
+  )
     return "address"
   return example === "" || placeholder.test(example) ? "unknown" : "example"
 }
@@ -83,7 +88,7 @@ export const expectedVariables = (catalog: Catalog): readonly string[] =>
         return (
           use === "required" ||
           (use === "optional" &&
-            documentedIn !== undefined &&
+            (documentedIn !== undefined || isOwnAddress(variable.name)) &&
             variable.reads.some(({ fallback }) => fallback?.includes("localhost")))
         )
       return kind === "example" && use === "required" && !isCommitted && !isOfProvider(variable, catalog)
@@ -116,7 +121,7 @@ export const furtherVariables = (catalog: Catalog, known: readonly string[]): re
 
 /** The host names of health checks and of production, with the separator that the application expects. */
 export function localHosts({ example = "", reads }: Variable, host?: string): string {
-  const hosts = [...(host ? [host] : []), "localhost", "127.0.0.1"]
+  const hosts = [...new Set([host ?? "localhost", "localhost", "127.0.0.1"])]
   if (example.startsWith("[")) return JSON.stringify(hosts)
   return hosts.join(
     /\w \w/.test(example) || reads.some(({ around }) => /HOSTS.*\.split\((" "|' ')?\)/.test(around))
@@ -150,10 +155,13 @@ export function standInFor(variable: Variable): string {
 }
 
 /** Applications check the length and the alphabet of a key, which its example or its name shows. */
-export function randomSecret({ name, example = "" }: Variable): string {
+export function randomSecret({ name, example = "", reads }: Variable): string {
   const hex = randomBytes(64).toString("hex")
   if (/PASS/i.test(name)) return `Aa1-${hex.slice(0, 20)}`
-  if (/^[\w+/-]{43}=$/.test(example))
+  if (
+    /^[\w+/-]{43}=$/.test(example) ||
+    /fernet/i.test([name, example, ...reads.map(({ around }) => around)].join())
+  )
     return `${randomBytes(32).toString("base64url").replaceAll(/[-_]/g, "A")}=`
   return [16, 32, 128].includes(example.length) &&
     /KEY|_IV/i.test(name) &&

@@ -6,7 +6,8 @@ export function configNotes(
   region: string | undefined,
   { delivery }: Pick<ConfigurationView, "delivery">,
 ): readonly string[] {
-  const isCompose = delivery?.compose ?? false
+  // Before the first commit, the application may turn out to have `compose`.
+  const isCompose = !delivery || Boolean(delivery.compose)
   const isValid = (key: string): boolean => /^\w+$/.test(key) || (isCompose && key.includes("."))
   const isForBuild = (key: string): boolean => delivery?.buildKeys.includes(key) ?? false
   const rules: readonly (readonly [applies: (key: string) => boolean, note: string])[] = [

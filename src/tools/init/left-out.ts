@@ -60,6 +60,7 @@ export function leftOutOfProduct(
       .filter((one) => isPartOfProduct(one) && !running.includes(one))
       .map(({ name }) => `${name} has the role none`),
     ...services.filter((one) => one.profiles.length === 0 && !isPassed(one)).flatMap(accessRuleIn),
+    ...rulesOnServer(project),
     ...(containers.some(({ build }) => build) || running.some(({ hasCode }) => hasCode)
       ? []
       : [
@@ -74,6 +75,18 @@ export function leftOutOfProduct(
       .map((folder) => `no container serves the front end in ${folder}`),
   ]
 }
+
+/** The repository may have the settings of a proxy that runs on the server itself, in front of the containers. */
+const rulesOnServer = (project: Project): readonly string[] =>
+  project.files
+    .filter((file) => /(\.conf|Caddyfile)(\.\w+)?$/.test(file) && !isTest(file))
+    .flatMap((file) => {
+      const settings = project.read(file)?.replaceAll(/(^|\s)#.*/g, "") ?? ""
+      const rule =
+        /(proxy_pass|reverse_proxy|server)\s+(http:\/\/)?(localhost|127\.0\.0\.1):/.test(settings) &&
+        accessRuleOf({ settings })
+      return rule ? `${file} asks for a password (${rule}), and no container uses it` : []
+    })
 
 function accessRuleIn(service: Service): readonly string[] {
   const rule = accessRuleOf(service)

@@ -32,7 +32,7 @@ const inOneLine = (value: unknown): string =>
     .replaceAll(/ \](?=[^"]*("[^"]*"[^"]*)*$)/g, "]")
 
 /** Why only one copy runs at a time, and why there is no sandbox. */
-export function limitsOf(
+function limitsOf(
   { singletonBecause, entry }: Proposal,
   { sizing, configuration }: Pick<Layout, "sizing" | "configuration">,
 ): { readonly single: string | undefined; readonly noSandbox: string | undefined } {
@@ -122,10 +122,9 @@ function completed(
   configuration: Configuration | undefined,
 ): Declaration {
   const files = configuration?.files.get(service) ?? []
-  const second = configuration?.secondHosts.find((one) => one.service === service)
   return {
     ...declared,
-    ...(second && { port: second.port, host: second.host.replace(/\..*/, ".*") }),
+    ...configuration?.routes.get(service),
     ...(files.length > 0 && { files: [...files] }),
   }
 }

@@ -1,4 +1,5 @@
 // Joins a proposal and the owner's values into what production gets.
+import type { Declaration } from "../../../config/compose/schema.ts"
 import { expand } from "../../../core/model/compose/templates.ts"
 import { lookupFor } from "../../../core/model/compose/values.ts"
 import type { Policy } from "../../../core/model/policy.ts"
@@ -15,6 +16,7 @@ import { isLocalByDesign, listsHosts, namesLocalhost, type OwnAddress } from "..
 import { isConfidential, standInFor } from "../variables/settings.ts"
 import { buildFilesOf } from "./build-files.ts"
 import { hostsNamedBy } from "./entry.ts"
+import { furtherRoute, labelOf, unroutedAmong } from "./further-routes.ts"
 import type { Proposal } from "./proposal.ts"
 import { namesHost, type Service } from "./services.ts"
 import { containersOf, slotsOf } from "./slots.ts"
@@ -26,8 +28,8 @@ export type Configuration = {
   readonly values: readonly Value[]
   /** By service: the uncommitted files that its build gets. */
   readonly files: ReadonlyMap<string, readonly string[]>
-  /** The services that the browser calls under a host of their own. */
-  readonly secondHosts: readonly { readonly service: string; readonly port: number; readonly host: string }[]
+  /** By service: how the browser reaches it, besides through the entry. */
+  readonly routes: ReadonlyMap<string, Partial<Declaration>>
   /** Production's hosts besides the domain. */
   readonly hosts: readonly string[]
   /** The overrides that are arguments of a build. */
@@ -51,22 +53,10 @@ export function configurationOf(
   )
   const entry = running.find(({ name }) => name === entryName)
   const { hostname } = new URL(circumstances.address.origin)
-  const apart = running
-    .filter(
-      (one) =>
-        one !== entry &&
-        !one.isLabelled &&
-        !running.some((other) => other !== one && namesHost(other.settings, one)),
-    )
-    .flatMap(({ name, published }) => {
-      const label = /api|back|server/i.test(name) ? "api" : name.toLowerCase().replaceAll(/[^a-z0-9]+/g, "-")
-      return published.map(({ port, target }) => ({
-        service: name,
-        published: port,
-        port: target,
-        host: `${label}.${hostname}`,
-      }))
-    })
+  const servers = running.filter(({ name }) =>
+    containers.some((one) => one.name === name && one.role === "instance" && !one.runsOnce),
+  )
+  const unrouted = unroutedAmong(servers, entry)
   const slots = slotsOf(policy, project)
   const address: OwnAddress = {
     exampleHost: slots
@@ -74,16 +64,18 @@ export function configurationOf(
       ?.variable.example?.match(/^[\w-]+\.[\w.-]+$/)?.[0],
     origin: circumstances.address.origin,
     others: new Map(
-      apart.map(({ published, host }) => [published, circumstances.address.origin.replace(hostname, host)]),
+      unrouted.flatMap((one) =>
+        one.published.map(({ port }) => [
+          port,
+          circumstances.address.origin.replace(hostname, `${labelOf(one)}.${hostname}`),
+        ]),
+      ),
     ),
     aliases: (policy.run.compose?.routes ?? [])
       .flatMap(({ serverNames = [] }) => serverNames)
       .filter((name) => !name.includes("$")),
   }
   const files = new Map(running.map((service) => [service.name, buildFilesOf(project, service, address)]))
-  const servers = running.filter(({ name }) =>
-    containers.some((one) => one.name === name && one.role === "instance" && !one.runsOnce),
-  )
   const proposed = valuesFor(policy, slots, { ...circumstances, address })
   const values = [
     ...new Map(
@@ -99,9 +91,17 @@ export function configurationOf(
   const called = [...effective, ...values.filter(({ key }) => key.startsWith("file."))]
     .flatMap((one) => ("name" in one && listsHosts(one.name) ? [] : (one.text ?? "")))
     .join("\n")
-  const secondHosts = apart.filter(
-    ({ host }, at) => called.includes(`//${host}`) && apart.findIndex((one) => one.host === host) === at,
-  )
+  const ofEntry = effective.flatMap(({ key, text }) => (key.startsWith(`${entry?.name}.`) ? text : []))
+  const evidence = { project, entry, hostname, values: called, ofEntry: ofEntry.join("\n") }
+  const routes = unrouted
+    .flatMap((service) => {
+      const route = furtherRoute(service, evidence)
+      return route ? [[service.name, route] as const] : []
+    })
+    .filter(
+      ([, { host, path }], at, all) =>
+        all.findIndex(([, one]) => one.host === host && one.path === path) === at,
+    )
   const routed = (policy.run.compose?.routes ?? []).flatMap(({ service, hosts = [] }) => {
     const { lookup } = lookupFor(
       containers.find(({ name }) => name === service) ?? { name: service, defaults: [] },
@@ -111,18 +111,16 @@ export function configurationOf(
     return hosts.map((host) => expand(host, lookup))
   })
   const named = [
-    ...secondHosts.map(({ host }) => host),
+    ...routes.map(([, { host = "" }]) => String(host).replace("*", hostname)),
     ...routed,
     ...(entry ? hostsNamedBy(entry) : []),
-    ...(entry?.kind === "proxy"
-      ? effective.filter(({ key }) => key.startsWith(`${entry.name}.`)).map(({ text }) => text)
-      : []),
+    ...(entry?.kind === "proxy" ? ofEntry : []),
   ]
   const decided = new Set(Object.values(texts))
   const serviceNames = (policy.run.services ?? []).flatMap(namesOf)
   return {
     values,
-    secondHosts,
+    routes: new Map(routes),
     files: new Map([...files].map(([name, own]) => [name, own.map(({ path }) => path)])),
     hosts: [...new Set(named.filter((host) => /^[a-z0-9.-]+$/.test(host) && host.endsWith(`.${hostname}`)))],
     buildConfig: containers

@@ -152,7 +152,7 @@ export const namesHost = (text: string, { name }: Pick<Service, "name">): boolea
   ).test(text)
 
 /** The directive with which a proxy controls access. */
-export const accessRuleOf = ({ settings }: Service): string | undefined =>
+export const accessRuleOf = ({ settings }: Pick<Service, "settings">): string | undefined =>
   /\b(auth_basic(?!\s+off)|basic_?auth|digestAuth|forward_?auth|auth_request|ipAllowList|AuthType)\b/i.exec(
     settings,
   )?.[0]

@@ -51,8 +51,11 @@ const Health = Type.Object(
   },
   only,
 )
-/** Never `LD_`: variables for the dynamic loader would change the program that was built and tested. */
-const variable = Type.String({ pattern: "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$" })
+/**
+ * Never `LD_`: variables for the dynamic loader would change the program that was built and tested. An exploration of
+ * a group also has keys such as SERVICE.NAME.
+ */
+const variable = Type.String({ pattern: "^(?!LD_)[A-Za-z_][\\w.-]{0,200}$" })
 const Env = Type.Record(variable, Type.String({ maxLength: 20_000, pattern: "^[^\\u0000]*$" }), {
   ...only,
   // The 500 variables of immunity.yaml, and the release's Node.

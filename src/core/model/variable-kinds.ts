@@ -18,7 +18,9 @@ export const namesSecret = (name: string): boolean =>
   secretLike.test(name) && !aboutSecret.test(name) && !/UR[LI]$/.test(name)
 
 /** Whether any random value would do, because no other service knows it. `hasOwnPrefix`: its first word names the application. */
-export function isOwnSecret(name: string, hasOwnPrefix = false): boolean {
+export function isOwnSecret(key: string, hasOwnPrefix = false): boolean {
+  // SERVICE.NAME is the variable of one container.
+  const name = key.replace(/^[\w-]+\.(?=[A-Z][A-Z\d_]*$)/, "")
   if (!namesSecret(name) || name === "SECRET_ACCESS_KEY" || name === "ACCESS_KEY") return false
   const words = name
     .toUpperCase()

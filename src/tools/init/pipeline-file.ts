@@ -230,8 +230,8 @@ export const name = (text: string): string => (isPlain(text) ? text : quoted(tex
 /** Whether YAML reads a name without quotes as itself: it takes `null` and `true` for other values. */
 const isPlain = (name: string): boolean => /^[a-z][a-z0-9-]*$/.test(name) && parse(name) === name
 
-export const quoted = (text: string): string => JSON.stringify(text)
-const entryLine = ([key, value]: readonly [string, string]): string =>
+const quoted = (text: string): string => JSON.stringify(text)
+export const entryLine = ([key, value]: readonly [string, string]): string =>
   `${parse(key) === key ? key : quoted(key)}: ${quoted(value)}`
 const entryLines = (env: Plan["env"]): readonly string[] => Object.entries(env).map(entryLine)
 

@@ -3,9 +3,9 @@ import type { Declaration } from "../../../config/compose/schema.ts"
 import {
   closingLines,
   commented,
+  entryLine,
   type Lines,
   name,
-  quoted,
   type Settings,
   section,
 } from "../pipeline-file.ts"
@@ -89,11 +89,7 @@ export function composeFileText(proposal: Proposal, layout: Layout): string {
         ? [
             `url: ${host ? `https://${host}` : `http://localhost:${ports[1]}`}`,
             explore.services.length > 0 && `services: ${inOneLine(explore.services)}`,
-            ...section(
-              "env",
-              Object.entries(explore.env).map(([key, value]) => `${quoted(key)}: ${quoted(value)}`),
-              "stand-ins for the configuration",
-            ),
+            ...section("env", Object.entries(explore.env).map(entryLine), "stand-ins for the configuration"),
           ]
         : [],
       "a browser uses each release on an empty database, and compares it with the previous one",

@@ -50,6 +50,10 @@ export const withMounts = (
   commit: Commit,
 ): Proposal =>
   uses.reduce((proposal, { found, target, isReadOnly, member: { name, role } }) => {
+    const writable = (): Proposal =>
+      withDeclaration(proposal, name, { writable: [...(proposal.services[name]?.writable ?? []), target] })
+    // As data, it would keep the packages of the first release.
+    if (!found && role !== "service" && /\/(node_modules|\.next|\.?venv)$/.test(target)) return writable()
     if (found?.kind === "outside")
       return withData(proposal, name, databaseFile.test(target) ? { file: target } : target)
     if (!found || isReadOnly || isWithin(target, settingsFolders)) return proposal
@@ -61,9 +65,7 @@ export const withMounts = (
     if (found.kind !== "folder" || !commit.hasContent(found.path)) return proposal
     if (found.path === "." || contexts.some((context) => isWithin(context, [found.path]))) return proposal
     if (role === "service" || holdsData(found.path)) return withData(proposal, name, target)
-    return withDeclaration(proposal, name, {
-      writable: [...(proposal.services[name]?.writable ?? []), target],
-    })
+    return writable()
   }, first)
 
 const holdsData = (path: string): boolean =>

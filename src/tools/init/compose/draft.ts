@@ -76,8 +76,7 @@ export function draftOf(
     const { values } = configurationOf(product, proposal, {
       address,
       given: {},
-      generate: (variable, isInUrl) =>
-        isInUrl ? "stand-in-password" : obviousStandIn(randomSecret(variable)),
+      generate: (variable) => obviousStandIn(randomSecret(variable)),
     })
     const { env, servers } = trialValues(product.policy, values, Boolean(proposal.needsStandIns))
     return {
@@ -103,7 +102,7 @@ const obviousStandIn = (secret: string): string =>
     (random) => `${"0123456789abcdef".repeat(8).slice(0, random.length - 1)}0`,
   )
 
-/** Equal names get equal secrets, in every draft. One for a URL needs no escapes. */
+/** Equal names get equal secrets, in every draft. */
 export function secretGenerator(): Circumstances["generate"] {
   const secrets = new Map<string, string>()
   return (variable) => {

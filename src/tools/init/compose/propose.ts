@@ -88,7 +88,9 @@ function dockerfilesFor(
 ): ReadonlyMap<string, Dockerfile> {
   const built = new Map([...unbuiltImages(project, files, names)].map(([name, [best]]) => [name, best]))
   const services = servicesIn(project, files)
-  for (const pair of listIn(answers.dockerfile)) {
+  for (const pair of answers.dockerfile === "none"
+    ? [...built.keys()].map((name) => `${name}=none`)
+    : listIn(answers.dockerfile)) {
     const usual = answers.service ?? [...built.keys()][0] ?? services.find(({ kind }) => !kind)?.name ?? ""
     const [path = "", name = usual] = pair.split("=").reverse()
     const { image, dockerfile } = serviceNamed("dockerfile", name, services)

@@ -3,7 +3,7 @@ import { assigned, lookupFor, resolveContainer } from "../../../core/model/compo
 import type { Policy } from "../../../core/model/policy.ts"
 import { isOwnSecret, namesSecret } from "../../../core/model/variable-kinds.ts"
 import { type Variable, variableNamed } from "../variables/catalog.ts"
-import { connectionOf } from "../variables/connections.ts"
+import { connectionOf, serviceOfScheme } from "../variables/connections.ts"
 import {
   isLocalByDesign,
   isSurelyOwnAddress,
@@ -39,7 +39,7 @@ export type Circumstances = {
   /** The owner's values, by their keys. */
   readonly given: Values
   /** Equal names get equal secrets. */
-  readonly generate: (variable: Variable, isInUrl: boolean) => string
+  readonly generate: (variable: Variable) => string
 }
 
 export const textsOf = (values: readonly Value[]): Values =>
@@ -76,7 +76,7 @@ function serviceValue(slot: Slot, app: string, { generate }: Circumstances): rea
   const { example = "" } = variable
   if (current !== undefined) return []
   if (/PASS|SECRET|KEY|TOKEN/.test(name) && !/EMPTY|RANDOM/.test(name))
-    return [{ ...slot, text: generate(variable, true), source: "generated" }]
+    return [{ ...slot, text: generate(variable), source: "generated" }]
   const usual = /USER(NAME)?$|DB$|DATABASE$|NAME$/.test(name) ? app.replaceAll("-", "_") : ""
   // MySQL's image refuses to create this user.
   const isUsable =
@@ -93,6 +93,7 @@ const isOwn = ({ variable, need }: Slot): boolean =>
     !ofProvider.test(variable.name) &&
     (need === "required" || /change|random|generate|openssl/i.test(variable.example ?? "")))
 
+/** An empty default counts as no value, because the owner's `.env` would have had the example's. */
 function decided(
   slot: Slot,
   policy: Policy,
@@ -101,62 +102,57 @@ function decided(
 ): readonly Value[] {
   const { current, variable, need } = slot
   const { name, example = "" } = variable
+  const { address } = circumstances
   const as = (source: Value["source"], text: string | undefined): readonly Value[] =>
     text === current && text !== undefined
       ? []
       : [{ ...slot, text, source, former: namesLocalhost(example) && text !== example ? example : undefined }]
-  const connection = connectionOf(variable)
-  if (connection && (current === undefined || namesLocalhost(current))) {
+  // DATABASE=postgres chooses an engine.
+  const connection =
+    /^(DB|DATABASE)$/.test(name) && serviceOfScheme(example) ? undefined : connectionOf(variable)
+  if (connection && (!current || namesLocalhost(current))) {
     const text = connectionValue(connection, example, policy, textsOf(known))
     if (text !== undefined) return as("service", text)
-    if (connection.service && connection.part === "url" && current === undefined && (example !== "" || need))
+    if (connection.service && connection.part === "url" && !current && (example !== "" || need))
       return as("owner", undefined)
   }
   // An optional password turns a feature on.
   if (isOwn(slot) && !connection && (current !== "" || /SECRET/.test(name)))
-    return as("generated", circumstances.generate(variable, false))
-  const sibling = known.find(
-    (one) =>
-      one.source === "generated" &&
-      one.variable.example &&
-      (one.variable.example === example || example.includes(`:${one.variable.example}@`)),
-  )
-  if (
-    current === undefined &&
-    sibling &&
-    (namesSecret(name) || example.includes("@")) &&
-    sharesWord(sibling.variable.name, name)
-  )
-    return as(
-      "service",
-      withServiceHost(example, policy).replace(
-        new RegExp(`(?<=^|:)${RegExp.escape(sibling.variable.example ?? "")}(?=@|$)`),
-        sibling.text ?? "",
-      ),
-    )
-  const { origin } = circumstances.address
-  if (example === "" && current === undefined && listsHosts(name))
-    return as("address", withOwnAddress(name, localHosts(variable), circumstances.address))
+    return as("generated", circumstances.generate(variable))
+  if (current) {
+    const { source, value } = forProduction(variable, current, address, true)
+    return as(source, value)
+  }
+  const shared = withServicePassword(variable, withServiceHost(example, policy), known)
+  if (shared !== undefined) return as("service", shared)
+  if (example === "" && listsHosts(name))
+    return as("address", withOwnAddress(name, localHosts(variable), address))
   if (
     example === "" &&
-    current === undefined &&
     isSurelyOwnAddress(name) &&
-    (need || variable.use === "required")
+    (need || (variable.use === "required" && current === undefined))
   )
-    return as("address", /UR[LI]$|ORIGINS?$/i.test(name) ? origin : new URL(origin).hostname)
-  const text = forProduction(
-    variable,
-    current === undefined ? withServiceHost(example, policy) : example,
-    circumstances.address,
-    true,
-  )
-  if (current !== undefined) return current === "" ? [] : as(text.source, text.value)
+    return as("address", /UR[LI]$|ORIGINS?$/i.test(name) ? address.origin : new URL(address.origin).hostname)
+  const { source, value } = forProduction(variable, withServiceHost(example, policy), address, true)
   const isBlank =
-    example === "" ||
-    (placeholder.test(text.value) && text.source === "example" && !/^[\w.+-]+@[\w.-]+$/.test(example))
-  const isCredential = isConfidential(name, example) && text.value === example
-  if (!isBlank && !isCredential) return as(text.source, text.value)
-  return need || example !== "" || variable.use === "required" ? as("owner", undefined) : []
+    example === "" || (placeholder.test(value) && source === "example" && !/^[\w.+-]+@[\w.-]+$/.test(example))
+  if (!isBlank && !(isConfidential(name, example) && value === example)) return as(source, value)
+  const isWanted = example !== "" || (variable.use === "required" && namesSecret(name))
+  return need || (isWanted && current === undefined) ? as("owner", undefined) : []
+}
+
+/** For a service without an engine, an example that repeats its password gets the generated one. */
+function withServicePassword(
+  { name }: Variable,
+  example: string,
+  known: readonly Value[],
+): string | undefined {
+  const results = known.map(({ source, variable, text = "" }) =>
+    source === "generated" && variable.example && sharesWord(variable.name, name)
+      ? example.replace(new RegExp(`(?<=^|:)${RegExp.escape(variable.example)}(?=@|$)`), text)
+      : example,
+  )
+  return namesSecret(name) || example.includes("@") ? results.find((text) => text !== example) : undefined
 }
 
 const sharesWord = (one: string, other: string): boolean =>
@@ -222,7 +218,7 @@ function overrides(
     const variable = { ...variableNamed([], name), example: text }
     if (text !== "" && isOwnSecret(name) && !connectionOf(variable) && isFree(text)) {
       const first = effective.find((one) => one.text === text)?.name ?? name
-      return [{ key, variable, text: generate({ ...variable, name: first }, false), source: "generated" }]
+      return [{ key, variable, text: generate({ ...variable, name: first }), source: "generated" }]
     }
     const { value, source } = forProduction(variable, text, address, false)
     return value === text

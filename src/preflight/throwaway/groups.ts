@@ -82,7 +82,9 @@ export class GroupIsolation implements Isolation {
     const { command, mounts } = withOwnNode(
       `import("${file.at}").then(({ runGateway }) => runGateway(...${args}))`,
     )
-    const [container, signal] = [`${group.network}_${entrance}`, AbortSignal.timeout(2 * startTimeoutMs)]
+    // With a hyphen after the key, it would be listed as an instance of its own.
+    const container = `immunity-${keyIn(this.#place.dir)}_${group.about.instance}__${entrance}`
+    const signal = AbortSignal.timeout(2 * startTimeoutMs)
     const image = group.members[0]?.image ?? group.digest
     await this.#engine.create(
       group,

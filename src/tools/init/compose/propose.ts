@@ -116,7 +116,9 @@ const withEntry: Step = (proposal, { services, answers }) => {
       answers.service,
       services.filter(({ kind }) => kind !== "database"),
     )
-  const entry = chosen || entryAmong(lasting)
+  // Without any code of the repository, the product is a published image.
+  const others = services.some(({ hasCode }) => hasCode) ? [] : services.filter(({ kind }) => !kind)
+  const entry = chosen || (entryAmong(lasting) ?? entryAmong(others))
   if (!entry) {
     // Without HTTP, one of the workers is the instance.
     const [main] = lasting.length > 0 ? [] : withRole(proposal, services, "worker")

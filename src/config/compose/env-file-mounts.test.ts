@@ -22,3 +22,17 @@ it("puts an uncommitted env file into the mounted code of the repository's own i
   expect(filesOf("web")).toEqual({ "/app/.env": `HOST=db\nPASSWORD='a #b'\nKEY="1\\n2"\n` })
   expect([filesOf("docs"), filesOf("bot"), filesOf("web", { ".env": "HOST=own" })]).toEqual([{}, {}, {}])
 })
+
+it.for(["./.env:/app/.env", "./.env.production:/app/.env:ro"])(
+  "fills the uncommitted mount %s with the values",
+  (mount) => {
+    const read = readProduct(
+      { compose: { services: { web: { role: "instance", port: 80 } } } },
+      { "compose.yml": JSON.stringify({ services: { web: { image: "shop", volumes: [mount] } } }) },
+    )
+    const container = containerIn(read, "web")
+    expect(container && resolveContainer(container, { HOST: "db" }).files).toEqual({
+      "/app/.env": "HOST=db\n",
+    })
+  },
+)

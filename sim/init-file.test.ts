@@ -17,7 +17,7 @@ const values: Values = {
   by: [undefined, "compose.yaml"],
   sources: [undefined],
   leftOut: [undefined, ["a proxy"]],
-  examples: [undefined],
+  otherApplications: [undefined],
   paths: [undefined, [{ prefix: "/api", strip: true, file: "vite.config.js" }]],
   host: [undefined, "shop.example"],
   notify: [undefined, { webhook: "alerts" }],

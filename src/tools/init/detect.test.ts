@@ -287,7 +287,6 @@ it("gives Django gunicorn, migrations, static files and a persistent SQLite data
   const known = commandsFor({
     "manage.py": "",
     "requirements.txt": "Django\n",
-    Procfile: "worker: python manage.py check && celery -A shop worker -B",
     "shop/wsgi.py": "",
     "shop/urls.py": "urlpatterns = [path('admin/', admin.site.urls)]",
     "shop/settings.py": `INSTALLED_APPS = []
@@ -298,17 +297,26 @@ STATIC_ROOT = BASE_DIR / "staticfiles"
 MEDIA_ROOT = os.path.join(BASE_DIR, "media/")`,
   })
   expect(known).toMatchObject({
-    start: expect.stringMatching(/; python3 -m gunicorn shop.wsgi:application --threads 8 --bind/),
+    start: expect.stringMatching(/^python3 -m gunicorn shop.wsgi:application --threads 8 --bind/),
     build: expect.stringMatching(
       /requirements.txt gunicorn && .* collectstatic --noinput && .*ln -sf sqlite-data.db.sqlite3 db.sqlite3$/,
     ),
     buildConfig: ["SECRET_KEY"],
     release: "python3 manage.py migrate --noinput",
-    processes: [{ start: "python manage.py check && celery -A shop worker -B", isSingleton: true }],
     data: ["sqlite-data", "media"],
     health: "/admin/login/",
     healthHost: "example.com",
   })
+})
+
+it("runs one copy of a Celery worker that also schedules", () => {
+  const start = "python manage.py check && celery -A shop worker -B"
+  const known = commandsFor({
+    "manage.py": "",
+    "requirements.txt": "Django\n",
+    Procfile: `web: gunicorn shop.wsgi\nworker: ${start}`,
+  })
+  expect(known?.processes).toMatchObject([{ start, isSingleton: true }])
 })
 
 it.each([

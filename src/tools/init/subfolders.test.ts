@@ -1,5 +1,6 @@
 import { expect, it } from "vitest"
 import { commandsFor } from "./detect.fixture.ts"
+import { leftOutOfPlan } from "./left-out.ts"
 
 const listens = "app.listen(process.env.PORT)"
 const frontend = {
@@ -33,7 +34,7 @@ it("says that a front end which the server does not publish is another applicati
     "backend/app.py": "app = Flask(__name__)",
   })
   expect(known).toMatchObject({ folder: "backend", build: expect.not.stringContaining("client") })
-  expect(known?.notes).toContainEqual(expect.stringMatching(/^client is another application/))
+  expect(known && leftOutOfPlan(known, [])).toEqual([expect.stringMatching(/^client is another application/)])
 })
 
 it("installs a front end that the root's script only builds", () => {

@@ -1,8 +1,12 @@
 import { expect, it } from "vitest"
 import { planFor, projectOf } from "../detect.fixture.ts"
+import { textOf } from "../production-env.ts"
 import { catalogOf } from "./catalog.ts"
 import { checklist, configurationLines } from "./checklist.ts"
+import { ownAddressOf } from "./own-address.ts"
 import { readsIn } from "./reads.ts"
+
+const local = ownAddressOf(undefined, 8102)
 
 it.each([
   ["const a = process.env.A_B", false, undefined],
@@ -109,9 +113,7 @@ new Stripe(process.env.STRIPE_KEY); process.env.LOG_LEVEL ?? "info"; process.env
     expect.stringContaining("To use an existing database"),
     expect.stringMatching(/^It also reads STRIPE_KEY, which the trial left unset/),
   ])
-  expect(
-    known && configurationLines(known, catalogOf(projectOf(files)), 8102).map(({ text }) => text),
-  ).toEqual([
+  expect(known && configurationLines(known, catalogOf(projectOf(files)), local).map(textOf)).toEqual([
     "JWT_EXPIRES_IN=30d   # as in .env.example",
     "PAGE_SIZE=8   # as in README.md",
     expect.stringMatching(/^JWT_SECRET=[\da-f]{64} +# generated/),
@@ -124,13 +126,13 @@ it("does not turn on what an example file leaves empty and a README explains", (
     "README.md": 'To let a proxy sign users in:\n```\nREMOTE_USER_HEADER = "HTTP_X_USER"\n```',
   })
   const known = planFor(files)
-  expect(known && configurationLines(known, catalogOf(projectOf(files)), 8102)).toEqual([])
+  expect(known && configurationLines(known, catalogOf(projectOf(files)), local)).toEqual([])
 })
 
 it("leaves the database out of a URL to which the application appends it", () => {
   const files = express({ mongoose: "8" }, "mongoose.connect(`$" + "{process.env.MONGO_URI}/shop`)")
   const known = planFor(files)
-  expect(known && configurationLines(known, [], 8102).map(({ text }) => text)).toContainEqual(
+  expect(known && configurationLines(known, [], local).map(textOf)).toContainEqual(
     expect.stringMatching(/MONGO_URI=mongodb:\/\/HOST:27017 /),
   )
 })
@@ -155,9 +157,11 @@ it("gives the application's own addresses and its allowed hosts the domain", () 
       .join("\n"),
   })
   const known = planFor(files)
-  const plan = known && { ...known, examples, variables: Object.keys(examples) }
-  const lines = plan && configurationLines(plan, catalogOf(projectOf(files), plan), 8102, "shop.example.com")
-  expect(lines?.map(({ text }) => text.replace("   # from the domain", ""))).toEqual([
+  const plan = known && { ...known, variables: Object.keys(examples) }
+  const lines =
+    plan &&
+    configurationLines(plan, catalogOf(projectOf(files), plan), ownAddressOf("shop.example.com", 8102))
+  expect(lines?.map((line) => textOf(line).replace("   # from the domain", ""))).toEqual([
     "APP_URL=https://shop.example.com/app   # all regions; from the domain",
     `CORS_ORIGINS='["https://shop.example.com"]'`,
     "ALLOWED_HOSTS='shop.example.com localhost 127.0.0.1'",

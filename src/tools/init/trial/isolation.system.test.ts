@@ -187,17 +187,14 @@ it.skipIf(!canIsolate)("does not make a build look like a process of a socket's 
 describe.skipIf(!engine)("an image", () => {
   const options = { engine: engine?.socket }
 
-  it("runs from a Compose file, although it is slow, exposes no port and writes among its code", async () => {
+  it("runs although it is slow, exposes no port and writes among its code", async () => {
     const { stdout, file } = await init(
       {
-        "docker/Dockerfile": `FROM ${engine?.base} AS app\nWORKDIR /app\nCOPY *.js ./\nCMD ["node", "server.js"]\nFROM app AS test`,
-        "compose.yaml": `services:
-  web: { build: &build { context: ., dockerfile: docker/Dockerfile, target: app }, volumes: ["invoices:/invoices"] }
-  worker: { build: *build, command: node worker.js }`,
-        "worker.js": 'setInterval(() => {}, 1000), process.on("SIGTERM", () => process.exit())',
+        Dockerfile: `FROM ${engine?.base}\nWORKDIR /app\nCOPY *.js ./\nVOLUME /invoices\nCMD ["node", "server.js"]`,
+        "cache.js": "",
         "server.js": `const fs = require("node:fs")
 new (require("node:sqlite").DatabaseSync)("shop.db").exec("create table if not exists orders (id)")
-fs.appendFileSync("worker.js", "\\n")
+fs.appendFileSync("cache.js", "\\n")
 const delay = fs.existsSync("/invoices/started.log") ? 0 : 4000
 fs.writeFileSync("/invoices/started.log", "")
 setTimeout(() => require("node:http").createServer((_, response) => response.end()).listen(3000), delay)
@@ -205,11 +202,25 @@ process.on("SIGTERM", () => process.exit())`,
       },
       options,
     )
-    expect(stdout).toMatch(/This file works: .*worker kept running.\nSaving something was not tried/)
+    expect(stdout).toMatch(/This file works: .*\nNot tried:\n.*- saving something/s)
     expect(file).toMatchObject({
-      build: { dockerfile: "docker/Dockerfile", target: "app" },
-      run: { env: { PORT: "3000" }, data: ["/invoices", { file: "/app/shop.db" }], writable: ["/"] },
+      run: { env: { PORT: "3000" }, data: [{ file: "/app/shop.db" }], writable: ["/"] },
     })
+  })
+
+  it.skipIf(engine?.kind !== "podman")("takes the place of a Compose file on Podman", async () => {
+    const { stdout, file } = await init(
+      {
+        Dockerfile: `FROM ${engine?.base}\nCOPY server.js ./\nCMD ["node", "server.js"]`,
+        "compose.yaml": "services: { web: { build: ., ports: [3000] }, worker: { build: . } }",
+        "server.js": "",
+      },
+      { ...options, args: ["--no-trial"] },
+    )
+    expect(stdout).toMatch(
+      /the service worker .* does not run\n! compose.yaml is not run, because .* has Podman/,
+    )
+    expect([file.compose, file.build.dockerfile]).toEqual([undefined, "Dockerfile"])
   })
 
   it("is kept with its log if it fails, although the source would run", async () => {

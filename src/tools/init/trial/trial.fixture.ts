@@ -81,13 +81,14 @@ export async function init(files: Files, options?: Options) {
 }
 
 /** Runs `immunity init --check` in the folder of an earlier `init`. */
-export const check = (folder: string, engine = "/missing") =>
+export const check = (folder: string, engine = "/missing", args: readonly string[] = []) =>
   promisify(execFile)(
     process.execPath,
     [
       resolve("dist/src/main.js"),
       "init",
       "--check",
+      ...args,
       "--no-explore",
       ...(canIsolate ? [] : ["--trial-network"]),
     ],

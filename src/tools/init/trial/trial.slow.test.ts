@@ -15,7 +15,9 @@ for (const name of ["attachments", "cache"]) fs.mkdirSync(name, { recursive: tru
     ),
   })
   expect(stderr).toMatch(/^Trial run: this builds and starts the project's code.*--no-trial\n/s)
-  expect(stdout).toMatch(/This file works: .*Saving something was not tried.*\n {2}SIGNING_KEY +# generated/s)
+  expect(stdout).toMatch(
+    /This file works: .*\nNot tried:\n.*- saving something.*\n {2}SIGNING_KEY +# generated/s,
+  )
   expect(stdout).not.toContain("all interfaces")
   expect(file).toMatchObject({
     start: "node main.js",

@@ -22,6 +22,8 @@ export class Project {
   engine: string | undefined
   /** The PATH of its commands, which the trial run of `init` also builds with. */
   path = process.env.PATH
+  /** It has no front page. */
+  isApi = false
   readonly #isVerbose: boolean
 
   constructor(name: string, cluster: Cluster, isVerbose: boolean = false) {
@@ -37,7 +39,7 @@ export class Project {
     this.git("init", "--quiet", "--initial-branch=main")
     this.commit("Create the project")
     // These suites check the stages that follow, which an exploration would keep their bad releases from reaching.
-    const output = await this.immunity("init", "--no-explore")
+    const output = await this.immunity("init", "--no-explore", ...(this.isApi ? ["--api"] : []))
     const file = parseDocument(this.read("immunity.yaml"))
     if (this.#isVerbose) progress(this.read("immunity.yaml"))
     const production = (file.toJS() as { regions: unknown[] }).regions.length - 1

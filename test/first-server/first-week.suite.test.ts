@@ -30,7 +30,7 @@ describe.skipIf(!canBoot)("on a server with one application", () => {
 
   it("a front end and an API share one domain", async () => {
     await server.follow(api, server.initReplies(""))
-    await server.follow(web, server.initReplies("store.example.com", false))
+    await server.follow(web, server.initReplies("store.example.com", { needsToken: false }))
     await storeServes()
   })
 

@@ -86,12 +86,21 @@ export class Server {
     return output
   }
 
-  initReplies(domain: string, needsToken = true): readonly Reply[] {
+  initReplies(domain: string, { needsToken = true, hasCompose = false } = {}): readonly Reply[] {
+    const aboutCompose: readonly Reply[] = [
+      ["May two copies run at the same time?", "\r"],
+      ["Is this right?", "\r"],
+    ]
     const aboutToken: readonly Reply[] = [
       ["access token", `${this.network.gitea.token}\r`],
       ["Which software", "\r"],
     ]
-    return [["domain", `${domain}\r`], [" now?", "y\r"], ...(needsToken ? aboutToken : [])]
+    return [
+      ["domain", `${domain}\r`],
+      ...(hasCompose ? aboutCompose : []),
+      [" now?", "y\r"],
+      ...(needsToken ? aboutToken : []),
+    ]
   }
 
   /** Installs Immunity and deploys `shop`. Returns the output of `init`. */
@@ -110,7 +119,7 @@ export class Server {
       ["webhook's URL", "https://chat.example.com/hook\r"],
       ["user name", "admin\r"],
     ])
-    return this.follow(deploy, this.initReplies("shop.example.com"))
+    return this.follow(deploy, this.initReplies("shop.example.com", { hasCompose: true }))
   }
 
   /** Deploys a product that runs from its Compose file: a proxy, a front end, the API of `shop`, and PostgreSQL. */

@@ -28,6 +28,7 @@ export const django = (storage: "postgres" | "sqlite"): Framework => ({
       "requirements.txt": `--no-index\n--find-links ${tools}\ndjango\ngunicorn\nwhitenoise\n${storage === "postgres" ? "psycopg\ndj-database-url\n" : ""}`,
     })
     configure(project, storage)
+    project.isApi = true
     await manage(project, "makemigrations")
     if (!engine) return
     const library = `/usr/lib/${basename(realpathSync("/usr/bin/python3"))}`
@@ -74,7 +75,7 @@ function configure(project: Project, storage: "postgres" | "sqlite"): void {
   edit("from pathlib", 'import logging, os\nlogging.basicConfig(format="%(levelname)s %(message)s")\n$&')
   edit(/^SECRET_KEY = .*/m, 'SECRET_KEY = os.environ["SECRET_KEY"]')
   edit("DEBUG = True", "DEBUG = False")
-  edit("ALLOWED_HOSTS = []", 'ALLOWED_HOSTS = ["shop.example.com", "127.0.0.1"]')
+  edit("ALLOWED_HOSTS = []", 'ALLOWED_HOSTS = ["shop.example.com", "localhost", "127.0.0.1"]')
   edit("INSTALLED_APPS = [", '$&\n    "notes",')
   edit(/SecurityMiddleware.,/, '$&\n    "whitenoise.middleware.WhiteNoiseMiddleware",')
   edit(/^STATIC_URL.*/m, '$&\nSTATIC_ROOT = BASE_DIR / "staticfiles"')

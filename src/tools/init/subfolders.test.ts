@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { commandsFor } from "./detect.fixture.ts"
+import { commandsFor, planFor } from "./detect.fixture.ts"
 import { leftOutOfPlan } from "./left-out.ts"
 
 const listens = "app.listen(process.env.PORT)"
@@ -28,12 +28,16 @@ it("builds the front end that a server in another folder publishes", () => {
 })
 
 it("says that a front end which the server does not publish is another application", () => {
-  const known = commandsFor({
+  const files = {
     ...frontend,
     "backend/requirements.txt": "flask",
     "backend/app.py": "app = Flask(__name__)",
+  }
+  const known = planFor(files)
+  expect(commandsFor(files)).toMatchObject({
+    folder: "backend",
+    build: expect.not.stringContaining("client"),
   })
-  expect(known).toMatchObject({ folder: "backend", build: expect.not.stringContaining("client") })
   expect(known && leftOutOfPlan(known, [])).toEqual([expect.stringMatching(/^client is another application/)])
 })
 

@@ -16,7 +16,7 @@ import {
   templateProblem,
   wordsIn,
 } from "./fields.ts"
-import { healthOf, optionsOf } from "./options.ts"
+import { healthOf, hostsOfServer, optionsOf } from "./options.ts"
 import type { Member, Product } from "./product.ts"
 import { secretMounts } from "./secrets.ts"
 import { linksOf, portParts } from "./short-forms.ts"
@@ -38,6 +38,11 @@ export function containerOf(
   const restart =
     fixedAt(tree, "deploy", "restart_policy", "condition") ??
     (at(tree, "deploy", "restart_policy") ? "any" : optional(at(tree, "restart"), textIn))
+  for (const item of hostsOfServer(tree))
+    product.report.warn(
+      item,
+      "that name will not resolve, because a container gets no access to the server; run what it needs as a service",
+    )
   const all = [...mounts, ...secretMounts(product, tree)]
   return defined({
     name,

@@ -14,7 +14,6 @@ it.each([
   ["devices: [/dev/dri]", "no access to the server"],
   ["cap_add: [cap_sys_admin]", "may add only"],
   ["security_opt: [seccomp:unconfined]", "security profiles"],
-  ["extra_hosts: [host.docker.internal:host-gateway]", "no access to the server"],
   ["sysctls: { vm.max_map_count: 1 }", "whole server"],
   ["build: { network: host }", "server's networks"],
   ["build: https://example.com/a.git", "only the commit is built"],
@@ -111,4 +110,10 @@ it("runs a container once if another waits for its end", () => {
   )
   expect(containerIn(found, "assets")?.runsOnce).toBe(true)
   expect(containerIn(found, "web")?.dependsOn).toEqual([{ name: "assets", condition: "completed" }])
+})
+
+it("leaves out a name for the server, and warns of it", () => {
+  const found = read('extra_hosts: ["host.docker.internal:host-gateway", "mail:10.0.0.5"]')
+  expect(containerIn(found, "web")?.options.extraHosts).toEqual(["mail:10.0.0.5"])
+  expect(JSON.stringify(found)).toContain("that name will not resolve")
 })

@@ -130,7 +130,7 @@ export const serviceRows: readonly Row[] = [
   honoured("cap_add", "Docker's default capabilities, `IPC_LOCK` and `SYS_NICE`; others are refused"),
   honoured("security_opt", "`no-new-privileges`; others are refused"),
   honoured("sysctls", "those of the container's own network and IPC; others are refused"),
-  honoured("extra_hosts", "`host-gateway` is refused"),
+  honoured("extra_hosts", "An entry with `host-gateway` is left out, with a warning"),
   ignored("dns_opt domainname", "the container has the engine's settings for name resolution"),
   refused("privileged use_api_socket", reachesHost, "false"),
   refused(

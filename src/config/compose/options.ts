@@ -85,14 +85,18 @@ function pairsIn(
   })
 }
 
+const serverAddress = "host-gateway"
+
+/** The entries of `extra_hosts` that would lead to the server. They are left out. */
+export const hostsOfServer = (service: Tree): readonly Tree[] =>
+  (optional(at(service, "extra_hosts"), (tree) => pairsIn(tree, /[=:]/)) ?? []).flatMap(
+    ([, address, item]) => (address === serverAddress ? item : []),
+  )
+
 const extraHostsIn = (tree: Tree): readonly string[] =>
-  pairsIn(tree, /[=:]/).map(([name, written, item]) => {
+  pairsIn(tree, /[=:]/).flatMap(([name, written, item]) => {
     const address = written.replace(/^\[(.*)\]$/, "$1")
-    if (address === "host-gateway")
-      wrong(
-        item,
-        "remove it, because a container gets no access to the server; run what it needs as a service",
-      )
+    if (address === serverAddress) return []
     return isIP(address) ? `${name}:${address}` : wrong(item, "write an IP address after the name")
   })
 

@@ -70,7 +70,8 @@ export function provideConfiguration(lines: readonly Line[], mayWrite: boolean):
   ]
 }
 
-function excludeFromGit(): boolean {
+/** Otherwise the owner's own file would count as a part of the project, whose values are public examples. */
+export function excludeFromGit(): boolean {
   const isIgnored = (): boolean => git("check-ignore", productionFile) !== undefined
   const exclude = git("rev-parse", "--git-path", "info/exclude")
   if (exclude !== undefined && !isIgnored()) {

@@ -12,7 +12,7 @@ import { hasControlPlane } from "../../../tools/init/deployed-apps.ts"
 import { describeProject } from "../../../tools/init/describe-project.ts"
 import type { Description, InitOptions, Report } from "../../../tools/init/description.ts"
 import { nextSteps } from "../../../tools/init/next-steps.ts"
-import { provideConfiguration } from "../../../tools/init/production-env.ts"
+import { excludeFromGit, productionFile, provideConfiguration } from "../../../tools/init/production-env.ts"
 import { askText } from "../../../tools/init/questions.ts"
 import { verdictLines } from "../../../tools/init/verdict.ts"
 import { untilAccepted } from "../../prompts.ts"
@@ -72,6 +72,7 @@ async function create(options: InitOptions): Promise<Description> {
       exit.usage,
       "immunity.yaml already exists and was not changed; try it with immunity init --check, or delete it to start again",
     )
+  if (existsSync(productionFile)) excludeFromGit()
   const description = await describeProject(options)
   writeFileSync("immunity.yaml", `# yaml-language-server: $schema=${schemaFile}\n${description.file}`)
   writeFileSync(schemaFile, `${JSON.stringify(publishedSchema())}\n`)

@@ -13,6 +13,7 @@ import { judgeProduct } from "./judge-product.ts"
 import { ProductTrials } from "./product-trials.ts"
 import { servicesIn } from "./services.ts"
 import { containersOf } from "./slots.ts"
+import { keysLacking, openKeys } from "./values.ts"
 
 type File = {
   readonly policy: Policy
@@ -42,7 +43,7 @@ export async function checkProduct(
     { address, given, generate: secretGenerator() },
   )
   const { values } = configuration
-  const open = values.flatMap(({ key, text }) => (text === undefined ? key : []))
+  const open = openKeys(values)
   const verdict: Verdict =
     engine === undefined
       ? { kind: "untried", because: "no Docker socket was found" }
@@ -54,8 +55,7 @@ export async function checkProduct(
               options,
             )
             const run = await trials.run(policy, values, address.origin, false)
-            const isConditional =
-              run.standIns.length > 0 || values.some(({ key, text }) => text !== undefined && !(key in given))
+            const isConditional = run.standIns.length > 0 || keysLacking(values, given).length > 0
             return judgeProduct(run, {
               project,
               services,

@@ -34,7 +34,7 @@ export function connectionValue(
   const database = (familyOf(service) === "redis" ? path || "0" : login.database || path) || "app"
   if (scheme?.startsWith("jdbc:")) return `${scheme}://${host}:${port}/${database}${query ?? ""}`
   const usual = engineOf(service.definition)?.url({ ...account, host, port, database }) ?? ""
-  const url = password === "" ? usual.replace(/(?<=\/\/)[^/]*@|\?authSource=\w+/g, "") : usual
+  const url = password === "" ? usual.replace(/(?<=\/\/)[^/]*@|authSource=\w+&/g, "") : usual
   // The example's scheme names a driver. Its options may ask for TLS, which no service offers.
   return scheme && !/\+srv$|^rediss$/.test(scheme)
     ? url.replace(/^[\w+]+/, scheme) +

@@ -89,7 +89,13 @@ export function uploadFoldersOf(
     notes: [],
     writable: mounted,
   })
-  return data.filter((folder) => posix.isAbsolute(folder))
+  // Images with the same context may each have only a part of it.
+  const isCopied = (folder: string): boolean =>
+    dockerfile.folders.includes(folder) ||
+    dockerfile.copied.some((source) =>
+      isWithin(folder, [posix.join(dockerfile.workingFolder, source).replace(/\/$/, "")]),
+    )
+  return data.filter((folder) => posix.isAbsolute(folder) && isCopied(folder))
 }
 
 const readAtStart =

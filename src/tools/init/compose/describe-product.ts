@@ -8,21 +8,18 @@ import type { Description, InitOptions } from "../description.ts"
 import type { Settings } from "../pipeline-file.ts"
 import { productionValues } from "../production-env.ts"
 import type { Project } from "../project.ts"
-import { copiesQuestion, listIn, type Questions } from "../questions.ts"
-import { isApi, triedWith } from "../trial/choice.ts"
-import { isExplorable } from "../trial/judge-site.ts"
+import { copiesQuestion, type Questions } from "../questions.ts"
+import { triedWith } from "../trial/choice.ts"
 import { fails, type Verdict } from "../verdict.ts"
 import { linesOf, needsOf } from "./configuration.ts"
-import { correctionOf, withObservations } from "./corrections.ts"
+import { correctedInTrial, type Outcome } from "./corrected-in-trial.ts"
 import { type Draft, draftOf, type Setting, secretGenerator } from "./draft.ts"
 import { hostsNamedBy } from "./entry.ts"
 import type { Candidate } from "./files.ts"
-import { judgeProduct } from "./judge-product.ts"
 import { ProductTrials } from "./product-trials.ts"
 import type { Proposal } from "./proposal.ts"
 import { propose } from "./propose.ts"
 import { type Replies, review } from "./review.ts"
-import { stages } from "./run-product.ts"
 import { tableOf } from "./table.ts"
 
 export type Place = Pick<Settings, "app" | "ports"> & {
@@ -33,14 +30,12 @@ export type Place = Pick<Settings, "app" | "ports"> & {
   readonly questions: Questions
 }
 
-const maxRuns = 7
-
 export async function describeProduct(
   candidate: Candidate,
   place: Place,
   options: InitOptions,
 ): Promise<Description> {
-  const { project, names, questions, root, engine, app } = place
+  const { project, names, questions, root, app } = place
   const files = workingFiles("immunity.yaml")
   const repository = { project, names, commit: commitBelow(layoutOf(files.folder, root)?.root ?? "", files) }
   const named = candidate.services
@@ -67,23 +62,7 @@ export async function describeProduct(
     replies = { ...replies, answers: { ...replies.answers, copies } }
   if (questions.hasTerminal) replies = await review(replies, proposeFor)
   const first = proposeFor(replies)
-  const untried = (verdict: Verdict | undefined): Outcome => ({ ...first, verdict })
-  const { proposal, draft, verdict } = !first.draft.policy
-    ? untried(fails(first.draft.problems.join(".\n  ")))
-    : !options.trial
-      ? untried(undefined)
-      : engine === undefined
-        ? untried({ kind: "untried", because: "no Docker socket was found" })
-        : await triedWith(untried, async () => {
-            await using trials = new ProductTrials(
-              { app, project, engine, folder: resolve(root ?? ".") },
-              options,
-            )
-            return await correctedInTrial(first.proposal, first.setting, trials, {
-              ...options,
-              ...replies.answers,
-            })
-          })
+  const { proposal, draft, verdict } = await tried(first, place, { ...options, ...replies.answers })
   const table = tableOf(proposal, first.services, draft.policy, draft.configuration)
   const isKnown =
     questions.hasTerminal &&
@@ -108,72 +87,19 @@ export async function describeProduct(
   }
 }
 
-type Outcome = { readonly proposal: Proposal; readonly draft: Draft; readonly verdict: Verdict | undefined }
-
-/** A guess that does not get further than the run before it is withdrawn. */
-async function correctedInTrial(
-  first: Proposal,
-  setting: Setting,
-  trials: ProductTrials,
+async function tried(
+  first: Omit<Outcome, "verdict"> & { readonly setting: Setting },
+  { app, project, engine, root }: Place,
   options: InitOptions,
 ): Promise<Outcome> {
-  const { project, services, host } = setting
-  const chosen = listIn(options.role).map((pair) => pair.replace(/\s*=.*/, ""))
-  const tried = new Set<string>()
-  let beforeGuess: (Outcome & { readonly reach: number }) | undefined
-  for (let proposal = first; ; ) {
-    tried.add(JSON.stringify(proposal))
-    const draft = draftOf(proposal, setting)
-    if (!draft.policy) return beforeGuess ?? { proposal, draft, verdict: fails(draft.problems.join(".\n  ")) }
-    const { policy, configuration, warnings, url } = draft
-    const run = await trials.run(policy, configuration.values, url, Boolean(proposal.needsStandIns))
-    const open = configuration.values.flatMap(({ key, text }) => (text === undefined ? key : []))
-    const found = correctionOf({
-      ...run,
-      proposal,
-      services,
-      chosen,
-      domain: host,
-      hasOpenValues: open.length > run.standIns.length,
-    })
-    const correction =
-      found && tried.size < maxRuns && !tried.has(JSON.stringify(found.proposal)) ? found : undefined
-    const observed = withObservations(proposal, run, options.copies === undefined)
-    const isConditional =
-      run.standIns.length > 0 ||
-      (Object.keys(productionValues()).length > 0 &&
-        configuration.values.some(({ key, text }) => text !== undefined && !(key in productionValues())))
-    const verdict = judgeProduct(
-      { ...run, needsToRunAlone: false },
-      {
-        project,
-        services,
-        policy,
-        warnings,
-        open,
-        isConditional,
-        isApi: !correction && (await isApi(run.front, options)),
-      },
-    )
-    const explores =
-      options.exploration === "assume" ||
-      (options.exploration === "try" &&
-        typeof run.recording === "object" &&
-        isExplorable(run.recording) &&
-        !options.login)
-    const final = draftOf(observed, setting, { memory: run.failure ? undefined : run.memory, explores })
-    const reach = run.failure
-      ? stages.indexOf(run.failure.stage)
-      : stages.length + Number(verdict.kind !== "fails") + Math.min(1, run.tables?.after ?? 0)
-    const outcome = { proposal: observed, draft: final, verdict, reach }
-    const best = beforeGuess && beforeGuess.reach >= reach ? beforeGuess : outcome
-    if (!correction) return best
-    trials.report(`  ${correction.because}`)
-    // The proposal of a failed release command is not one to return to.
-    if (run.failure?.stage !== "release" || proposal.isReleaseDeclared)
-      beforeGuess = correction.isGuess ? best : undefined
-    proposal = correction.proposal
-  }
+  const untried = (verdict: Verdict | undefined): Outcome => ({ ...first, verdict })
+  if (!first.draft.policy) return untried(fails(first.draft.problems.join(".\n  ")))
+  if (!options.trial) return untried(undefined)
+  if (engine === undefined) return untried({ kind: "untried", because: "no Docker socket was found" })
+  return triedWith(untried, async () => {
+    await using trials = new ProductTrials({ app, project, engine, folder: resolve(root ?? ".") }, options)
+    return await correctedInTrial(first.proposal, first.setting, trials, options)
+  })
 }
 
 function remarksOn(proposal: Proposal, draft: Draft): readonly string[] {

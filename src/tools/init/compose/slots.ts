@@ -1,7 +1,6 @@
 // Finds the places of a product that take a value from the configuration.
 import { posix } from "node:path"
 import { templatesOf } from "../../../config/compose/defaults.ts"
-import { readEnvFile } from "../../../config/compose/env-files.ts"
 import type { ComposeContainer } from "../../../core/model/compose/model.ts"
 import { expand, partsOf, type Reference } from "../../../core/model/compose/templates.ts"
 import { lookupFor } from "../../../core/model/compose/values.ts"
@@ -11,10 +10,11 @@ import { officialImageOf } from "../../../data/services/compose/settings.ts"
 import { readDockerfile } from "../dockerfiles.ts"
 import { below, type Project } from "../project.ts"
 import { publicVariable } from "../static-project.ts"
-import { catalogOf, envFile, type Variable, variableNamed } from "../variables/catalog.ts"
+import { catalogOf, type Variable, variableNamed } from "../variables/catalog.ts"
 import { connectionOf } from "../variables/connections.ts"
 import { isOwnAddress, namesLocalhost } from "../variables/own-address.ts"
 import { expectedVariables } from "../variables/settings.ts"
+import { exampleOf, examplesFor } from "./examples.ts"
 
 export type Slot = {
   /** Its key in the configuration. */
@@ -49,9 +49,14 @@ export function slotsOf(policy: Policy, project: Project): readonly Slot[] {
     // A default in one place does not give the variable a value in another.
     slots.set(slot.key, { ...slot, ...known, ofService, need, current: need ? undefined : current })
   }
+  const ownWords = [policy.app, ...containers.flatMap(({ name, build }) => (build ? name : []))]
+    .join("-")
+    .split(/[-_]/)
+    .filter((word) => word.length > 3)
   const variableOf = (name: string, example: string | undefined): Variable => {
     const known = variableNamed(catalog, name)
-    return { ...known, example: example ?? known.example }
+    const hasOwnPrefix = known.hasOwnPrefix || ownWords.includes(name.split("_")[0]?.toLowerCase() ?? "")
+    return { ...known, hasOwnPrefix, example: example ?? known.example }
   }
   for (const container of containers) {
     const fromFiles = new Map(uncommittedFiles(container).flatMap((path) => [...examplesFor(project, path)]))
@@ -126,32 +131,6 @@ function isReadBy(
   return (
     role === "service" &&
     (variables?.test(name) ?? name.startsWith(nameOfImage(image).slice(0, 5).toUpperCase()))
-  )
-}
-
-const exampleWord = /[._-]?(example|sample|template|dist|defaults?)[._-]?/i
-
-/** The committed example of a file, such as config.example.json. An env file may have one for another environment. */
-function exampleOf({ files }: Project, path: string): string | undefined {
-  const bare = (file: string): string =>
-    posix
-      .basename(file)
-      .replace(exampleWord, "")
-      .replaceAll(/[._-]|uction/g, "")
-  const inFolder = (folder: string): readonly string[] =>
-    files.filter((file) => posix.dirname(file) === folder && exampleWord.test(posix.basename(file)))
-  const [siblings, top] = [inFolder(posix.dirname(path)), inFolder(".")]
-  const wanted = envFile.test(path) ? [`${bare(path)}prod`, bare(path), "envprod", "env"] : [bare(path)]
-  return (envFile.test(path) ? [siblings, top] : [siblings])
-    .flatMap((among) => wanted.map((name) => among.find((file) => bare(file) === name)))
-    .find(Boolean)
-}
-
-export function examplesFor(project: Project, path: string): ReadonlyMap<string, string> {
-  const example = exampleOf(project, path)
-  const entries = example === undefined ? [] : [...readEnvFile(project, example)]
-  return new Map(
-    entries.map(([name, { text, unset }]) => [name, unset.length > 0 && !text.includes("://") ? "" : text]),
   )
 }
 

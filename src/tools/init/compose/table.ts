@@ -22,11 +22,19 @@ export function tableOf(
 ): readonly string[] {
   const { release, files, singletonBecause } = proposal
   const containers = policy ? containersOf(policy) : []
+  const all = policy?.run.compose?.routes ?? []
   const rows = services.map((service) => {
     const { name, dockerfile, image } = service
     const { role = "none", once } = proposal.services[name] ?? {}
     const container = containers.find((one) => one.name === name)
-    const routes = (policy?.run.compose?.routes ?? []).filter((route) => route.service === name)
+    const routes = all.filter(
+      // The routes of the front page's host are repeated for any host.
+      (route) =>
+        route.service === name &&
+        !(
+          route.hosts && all.some((one) => one.service === name && !one.hosts && one.prefix === route.prefix)
+        ),
+    )
     const rule = accessRuleOf(service)
     const requests = [
       ...new Set(
@@ -46,8 +54,8 @@ export function tableOf(
       dataOf(container).join(", "),
     ]
   })
-  const all = [["Service", "Role", "Image", "Requests", "Kept data"], ...rows]
-  const widths = (all[0] ?? []).map((_, at) => Math.max(...all.map((row) => row[at]?.length ?? 0)))
+  const cells = [["Service", "Role", "Image", "Requests", "Kept data"], ...rows]
+  const widths = (cells[0] ?? []).map((_, at) => Math.max(...cells.map((row) => row[at]?.length ?? 0)))
   const local = (configuration?.values ?? []).flatMap(({ key, text, former }) =>
     former === undefined || text?.includes("@")
       ? []
@@ -55,7 +63,7 @@ export function tableOf(
   )
   const unchanged = (configuration?.local ?? []).map((line) => `  ${line}   # unchanged`)
   return [
-    ...all.map((row) => `  ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ")}`.trimEnd()),
+    ...cells.map((row) => `  ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ")}`.trimEnd()),
     "",
     `  Files:      ${files.join(", ")}`,
     `  Migration:  ${release === undefined ? "none found" : release === "atStart" ? "when the containers start" : releaseAnswer(release)}`,

@@ -45,6 +45,14 @@ export type Circumstances = {
 export const textsOf = (values: readonly Value[]): Values =>
   Object.fromEntries(values.flatMap(({ key, text }) => (text === undefined ? [] : [[key, text]])))
 
+/** Those that only the owner can supply. */
+export const openKeys = (values: readonly Value[]): readonly string[] =>
+  values.flatMap(({ key, text }) => (text === undefined ? key : []))
+
+/** Those that have a proposed value, but none in production.env. */
+export const keysLacking = (values: readonly Value[], written: Values): readonly string[] =>
+  Object.keys(textsOf(values)).filter((key) => !Object.hasOwn(written, key))
+
 /** The services' own values come first, because the addresses of the services contain them. */
 export function valuesFor(
   policy: Policy,

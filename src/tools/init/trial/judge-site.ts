@@ -126,8 +126,8 @@ function browserProblem(
   if (call) return { text: `its front page calls its API, and ${describe(call)}`, isLogged: true }
   const isRefused = (request: SeenRequest): boolean =>
     isFailed(request) ||
-    [404, 405].includes(request.status) ||
-    (request.status === 403 && (request.isPage || Boolean(request.isHtml)))
+    request.status === 404 ||
+    ([403, 405].includes(request.status) && (request.isPage || Boolean(request.isHtml)))
   // One failure may come from an awkward value that the browser has entered.
   const writes = all.filter(isWrite)
   const refused = writes.some(({ status, isHtml }) => status > 0 && status < 400 && !isHtml)

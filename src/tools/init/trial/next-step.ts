@@ -94,7 +94,9 @@ function withRemedy(front: FrontPage): string | undefined {
   const problem = frontPageProblem(front)
   if (front.assets.some((asset) => asset.problem))
     return `${problem}. Make the build create such files and the application serve them, in Django with WhiteNoise`
-  return front.status === 400 ? `${problem}. Add that host to those that the application allows` : problem
+  return front.status === 400
+    ? `${problem}. Add that host to those that the application allows, or give production a domain that it does allow`
+    : problem
 }
 
 const hasDatabase = (plan: Plan, { hasSqlite, writes }: RunReport): boolean =>

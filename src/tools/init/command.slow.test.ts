@@ -60,6 +60,16 @@ it("describes a project by its folder, says how to add it, and never writes over
   expect(fileIn(folder)).toBe(written)
 })
 
+it("keeps the values of an existing production.env out of git, and out of the file", async () => {
+  const folder = repository("own-values")
+  writeFileSync(join(folder, "production.env"), "PARTNER_URL=https://partner.example/private\n")
+  writeFileSync(join(folder, "server.js"), "fetch(process.env.PARTNER_URL), app.listen(process.env.PORT)\n")
+  expect(`${await immunity(folder, "init")}${fileIn(folder)}`).not.toContain("private")
+  expect(execFileSync("git", ["status", "--porcelain"], { cwd: folder, encoding: "utf8" })).not.toContain(
+    "production.env",
+  )
+})
+
 it("names the branch that is checked out where another one would be followed", async () => {
   const folder = repository("branches")
   const git = (...args: readonly string[]) => execFileSync("git", ["-C", folder, ...args])

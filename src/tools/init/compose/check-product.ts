@@ -13,7 +13,7 @@ import { judgeProduct } from "./judge-product.ts"
 import { ProductTrials } from "./product-trials.ts"
 import { servicesIn } from "./services.ts"
 import { containersOf } from "./slots.ts"
-import { keysLacking, openKeys } from "./values.ts"
+import { keysLacking } from "./values.ts"
 
 type File = {
   readonly policy: Policy
@@ -43,7 +43,6 @@ export async function checkProduct(
     { address, given, generate: secretGenerator() },
   )
   const { values } = configuration
-  const open = openKeys(values)
   const verdict: Verdict =
     engine === undefined
       ? { kind: "untried", because: "no Docker socket was found" }
@@ -61,7 +60,7 @@ export async function checkProduct(
               services,
               policy,
               warnings,
-              open,
+              values,
               isConditional,
               isApi: await isApi(run.front, options),
             })

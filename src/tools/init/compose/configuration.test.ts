@@ -1,9 +1,11 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: Compose files use this syntax for variables.
 import { describe, expect, it } from "vitest"
+import { explorationSpec } from "../../../core/exploration/spec.ts"
+import { readJob } from "../../../protocol/agent-schemas.ts"
 import { linesOf, trialValues } from "./configuration.ts"
 import { type Choices, type Files, nodeImage, postgres, proposed, web } from "./product.fixture.ts"
 import { tableOf } from "./table.ts"
-import { effectiveValues } from "./values.ts"
+import { effectiveValues, emptySecrets } from "./values.ts"
 
 /** `seen`: what each container ends up with, by SERVICE.NAME. */
 function configured(services: object, files?: Files, choices?: Choices) {
@@ -130,6 +132,12 @@ describe("the address of a database", () => {
     expect(configured(services, { ".env.example": `${name}=${example}` }).seen[`web.${name}`]).toBe(expected)
   })
 
+  it("has no login for a MongoDB without one", () => {
+    const services = { web: { ...web, env_file: ".env" }, mongo: { image: "mongo:7" } }
+    const { seen } = configured(services, { ".env.example": "MONGODB_URI=mongodb://localhost:27017/books" })
+    expect(seen["web.MONGODB_URI"]).toBe("mongodb://mongo:27017/books?directConnection=true")
+  })
+
   it("is set if the Compose file only passes its variable on", () => {
     const services = { ...withEnvironment(["DATABASE_URL"]), db }
     const { seen } = configured(services, { "server.js": "connect(process.env.DATABASE_URL)" })
@@ -158,6 +166,24 @@ describe("the address of a database", () => {
 })
 
 describe("a secret", () => {
+  it("is generated if it is named after the application, and makes the verdict conditional if it stays empty", () => {
+    const environment = Object.fromEntries(
+      ["SHOP_SECRET", "LEDGER_SECRET", "STRIPE_KEY"].map((name) => [name, `\${${name}}`]),
+    )
+    const { seen, configuration } = configured(withEnvironment(environment))
+    expect(seen["web.SHOP_SECRET"]).toBe("generated-SHOP_SECRET")
+    expect(emptySecrets(configuration.values)).toEqual(["LEDGER_SECRET"])
+  })
+
+  it("of one container reaches the agent in the job of an exploration", () => {
+    const { policy } = configured(withEnvironment({ SESSION_SECRET: "public" }), {}, { explores: true })
+    const built = { digest: `sha256:${"a".repeat(64)}`, policy } as const
+    const spec = policy.explore && explorationSpec(built, built, policy.explore)
+    expect(spec?.candidate.run.env).toHaveProperty(["web.SESSION_SECRET"])
+    const job = { ...spec, kind: "explore", id: "shop", server: "local", timeout: 1, release: "a".repeat(40) }
+    expect(readJob(JSON.parse(JSON.stringify(job)), "job")).toEqual(job)
+  })
+
   it.for(["change-me", "${SESSION_SECRET:-change-me}", "${SESSION_SECRET}"])(
     "is generated for %s",
     (text) => {

@@ -42,14 +42,13 @@ export async function correctedInTrial(
       url,
     } = draft
     const run = await trials.run(policy, values, url, Boolean(proposal.needsStandIns))
-    const open = openKeys(values)
-    const hasOpenValues = open.length > run.standIns.length
+    const hasOpenValues = openKeys(values).length > run.standIns.length
     const found = correctionOf({ ...run, proposal, services, chosen, domain, hasOpenValues })
     const correction = tried.size < maxRuns && !tried.has(JSON.stringify(found?.proposal)) ? found : undefined
     // An existing production.env is not completed.
     const isIncomplete = Object.keys(written).length > 0 && keysLacking(values, written).length > 0
     const circumstances = {
-      ...{ project, services, policy, warnings, open },
+      ...{ project, services, policy, warnings, values },
       isConditional: run.standIns.length > 0 || isIncomplete,
       isApi: !correction && (await isApi(run.front, options)),
     }

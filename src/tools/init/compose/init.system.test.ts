@@ -112,7 +112,7 @@ describe.skipIf(!canIsolate || !engine)("init for a Compose file", () => {
     expect(behind.stdout).toMatch(/^This file works: .*returned HTTP 200/)
   })
 
-  it("does not leave a guessed migration in the file if it fails", async () => {
+  it("restarts a product of which only one copy may run, and removes a guessed migration that fails", async () => {
     const { stdout, stderr, file } = await init(
       {
         "compose.yaml": `services:\n  ${apiService}\n`,
@@ -120,8 +120,9 @@ describe.skipIf(!canIsolate || !engine)("init for a Compose file", () => {
         Dockerfile: nodeImage,
         "server.js": api,
       },
-      { engine: socket, args: [...host, "--api"] },
+      { engine: socket, args: [...host, "--api", "--copies", "1"] },
     )
+    expect(file.regions).toEqual([expect.objectContaining({ name: "production", strategy: "recreate" })])
     expect(stderr).toContain("api: node migrate.js fails, so it is removed")
     expect([stdout, file.release]).toEqual([expect.stringContaining("This file works"), undefined])
   })

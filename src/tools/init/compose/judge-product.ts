@@ -4,11 +4,13 @@ import { explanationOf } from "../../../agent/diagnosis/remedy.ts"
 import { linesOfContainer, splitLine } from "../../../core/model/compose/logs.ts"
 import type { Policy } from "../../../core/model/policy.ts"
 import { leftOutOfProduct } from "../left-out.ts"
+import { union } from "../plan.ts"
 import type { Project } from "../project.ts"
 import { judgeSite } from "../trial/judge-site.ts"
 import { fails, type Verdict } from "../verdict.ts"
 import type { Failure, ProductRun } from "./run-product.ts"
 import type { Service } from "./services.ts"
+import { emptySecrets, openKeys, type Value } from "./values.ts"
 
 export type Circumstances = {
   readonly project: Project
@@ -17,8 +19,8 @@ export type Circumstances = {
   /** Those of the reader. */
   readonly warnings: readonly string[]
   readonly isApi: boolean
-  /** The keys that only the owner can supply, and whether the run had other values than production.env has. */
-  readonly open: readonly string[]
+  readonly values: readonly Value[]
+  /** The run had other values than production.env has. */
   readonly isConditional: boolean
 }
 
@@ -27,7 +29,10 @@ const addMigration =
 
 export function judgeProduct(run: ProductRun, circumstances: Circumstances): Verdict {
   const { failure, front, workers = [], unkept = [], tables } = run
-  const { project, services, policy, open, isApi, isConditional } = circumstances
+  const { project, services, policy, values, isApi } = circumstances
+  const open = union(openKeys(values), emptySecrets(values))
+  // Without such a secret, pages load, but nobody can sign in.
+  const isConditional = circumstances.isConditional || emptySecrets(values).length > 0
   const explain = (problem: string, log: string, container?: string): Verdict => {
     const own = (container && linesOfContainer(log, container)) || log
     const hint = run.callsNetwork

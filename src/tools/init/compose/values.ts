@@ -49,6 +49,12 @@ export const textsOf = (values: readonly Value[]): Values =>
 export const openKeys = (values: readonly Value[]): readonly string[] =>
   values.flatMap(({ key, text }) => (text === undefined ? key : []))
 
+/** Those that the Compose file requires, and that may be the application's own, such as the key of its sessions. */
+export const emptySecrets = (values: readonly Value[]): readonly string[] =>
+  values.flatMap(({ key, text, need, variable: { name } }) =>
+    !text && need && namesSecret(name) && !ofProvider.test(name) ? key : [],
+  )
+
 /** Those that have a proposed value, but none in production.env. */
 export const keysLacking = (values: readonly Value[], written: Values): readonly string[] =>
   Object.keys(textsOf(values)).filter((key) => !Object.hasOwn(written, key))

@@ -1,4 +1,4 @@
-import { decodeText } from "../api/contract/decode-text.ts"
+import { decodeText } from "../core/model/decode-text.ts"
 
 export type EnvFile = {
   readonly values: ReadonlyMap<string, string>

@@ -107,7 +107,7 @@ const isInCode = ({ member, target }: Use, uses: readonly Use[]): boolean =>
       restOf(target, outer.target),
   )
 
-export const looksLikeFile = (path: string): boolean =>
+const looksLikeFile = (path: string): boolean =>
   /[^/]\.(?!d$)[A-Za-z]\w{0,9}$|(^|\/)(\.env|\.htpasswd|\.npmrc|[A-Z]\w+file)$/.test(path)
 
 /** The nearest place above it decides between data and a group's volume. Nested data is part of the outermost folder. */

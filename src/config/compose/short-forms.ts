@@ -27,5 +27,5 @@ export function mountParts(
     : ["volume", undefined, first || undefined, false]
 }
 
-export const isTrue = (text = ""): boolean => /^(true|yes|y|on)$/i.test(text)
-export const hasReadOnly = (options = ""): boolean => options.split(",").includes("ro")
+const isTrue = (text = ""): boolean => /^(true|yes|y|on)$/i.test(text)
+const hasReadOnly = (options = ""): boolean => options.split(",").includes("ro")

@@ -36,5 +36,5 @@ export function parseProcfile(text: string = ""): Procfile {
 }
 
 /** Two schedulers would start every job twice. */
-export const isSingletonProcess = (name: string, start: string): boolean =>
+const isSingletonProcess = (name: string, start: string): boolean =>
   /clock|scheduler|beat|cron/i.test(name) || /\bcelery\b.*\s(beat|--beat|-B)\b/.test(start)

@@ -46,6 +46,16 @@ describe("a value that names localhost", () => {
     })
   })
 
+  it("in a list of hosts also gets the name under which another container calls the service", () => {
+    const { seen } = configured({
+      frontend: { ...web, environment: { API: "http://backend:8000" } },
+      backend: { build: ".", expose: [8000], environment: { ALLOWED_HOSTS: "localhost" } },
+    })
+    expect(seen["backend.ALLOWED_HOSTS"]?.split(",")).toEqual(
+      expect.arrayContaining(["shop.example.com", "backend"]),
+    )
+  })
+
   it("stays, and is shown, if it names another server", () => {
     const { seen, table } = configured(withEnvironment({ SMTP_HOST: "localhost" }))
     expect(seen["web.SMTP_HOST"]).toBe("localhost")
@@ -92,6 +102,22 @@ describe("an API to which no proxy leads", () => {
     api: { build: "api", ports: ["4000:4000"] },
   }
   const routed = { role: "instance", port: 4000, path: "/api" }
+
+  it("gets a host for all its paths if an example names its port, although that is not published", () => {
+    const { written, values } = configured(
+      {
+        frontend: { build: { context: "web", args: { VITE_API_URL: "${VITE_API_URL:?}" } }, expose: [80] },
+        api: { build: ".", expose: [8000] },
+      },
+      {
+        "web/Dockerfile": nodeImage,
+        "web/server.js": "",
+        ".env.example": "VITE_API_URL=http://localhost:8000/api",
+      },
+    )
+    expect(values.VITE_API_URL).toBe("https://api.shop.example.com/api")
+    expect(written.compose.services.api).toEqual({ role: "instance", port: 8000, host: "api.*" })
+  })
 
   it.for<[string, Files, unknown]>([
     ["gets /api if its routes start with that", { "api/server.js": 'app.get("/api/items")' }, routed],

@@ -16,7 +16,7 @@ import { isLocalByDesign, listsHosts, namesLocalhost, type OwnAddress } from "..
 import { isConfidential, standInFor } from "../variables/settings.ts"
 import { buildFilesOf } from "./build-files.ts"
 import { hostsNamedBy } from "./entry.ts"
-import { furtherRoute, labelOf, unroutedAmong } from "./further-routes.ts"
+import { furtherRoute, labelOf, portsOnLocalhost, unroutedAmong } from "./further-routes.ts"
 import type { Proposal } from "./proposal.ts"
 import { namesHost, type Service } from "./services.ts"
 import { containersOf, slotsOf } from "./slots.ts"
@@ -65,15 +65,21 @@ export function configurationOf(
     origin: circumstances.address.origin,
     others: new Map(
       unrouted.flatMap((one) =>
-        one.published.map(({ port }) => [
+        portsOnLocalhost(one, entry).map((port) => [
           port,
           circumstances.address.origin.replace(hostname, `${labelOf(one)}.${hostname}`),
         ]),
       ),
     ),
-    aliases: (policy.run.compose?.routes ?? [])
-      .flatMap(({ serverNames = [] }) => serverNames)
-      .filter((name) => !name.includes("$")),
+    aliases: [
+      ...(policy.run.compose?.routes ?? [])
+        .flatMap(({ serverNames = [] }) => serverNames)
+        .filter((name) => !name.includes("$")),
+      // A front end's server calls the API by the name of its service.
+      ...servers.flatMap((one) =>
+        running.some((other) => other !== one && namesHost(other.text, one)) ? one.name : [],
+      ),
+    ],
   }
   const files = new Map(running.map((service) => [service.name, buildFilesOf(project, service, address)]))
   const proposed = valuesFor(policy, slots, { ...circumstances, address })

@@ -120,10 +120,12 @@ const failedRelease: Rule = ({ proposal, failure }) =>
 export function withObservations(proposal: Proposal, run: ProductRun, mayLimitCopies: boolean): Proposal {
   const { tables, hasSqlite, needsToRunAlone, dataFiles = [] } = run
   const createsTables = (tables?.after ?? 0) > (tables?.before ?? 0)
+  // A file with an identifier in its name is written once.
   const file = mayLimitCopies
     ? singleWriterFile(
         dataFiles.filter(
-          (path) => /\.(json|ya?ml|csv|txt)$/.test(path) && !/static|assets|dist|caddy/i.test(path),
+          (path) =>
+            /\.(json|ya?ml|csv|txt)$/.test(path) && !/static|assets|dist|caddy|[\da-f]{8}/i.test(path),
         ),
       )
     : undefined

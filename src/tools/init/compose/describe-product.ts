@@ -76,6 +76,11 @@ export async function describeProduct(
     remarks: remarksOn(proposal, draft),
     notes: [
       ...(draft.policy && verdict?.kind !== "fails" ? draft.warnings : []),
+      ...[...(draft.configuration?.routes ?? [])].flatMap(([service, { path }]) =>
+        path
+          ? `only ${path} leads to ${service}. If visitors need its other paths, such as /media, give it a host instead`
+          : [],
+      ),
       ...(named && !host
         ? [
             `production has no domain, although the project names ${named}; add host to its region, and to the addresses in production.env`,

@@ -21,6 +21,15 @@ export const unroutedAmong = (
 
 const apiName = /api|back|server/i
 
+/** The ports under which a developer reaches a service. For an API that production does not publish, those are its own. */
+export function portsOnLocalhost(
+  { name, published, ports }: Service,
+  entry: Service | undefined,
+): readonly number[] {
+  if (published.length > 0) return published.map(({ port }) => port)
+  return apiName.test(name) ? ports.filter((port) => !entry?.ports.includes(port)) : []
+}
+
 /** The first part of the host that replaces a service's port on localhost. */
 export const labelOf = ({ name }: Service): string =>
   apiName.test(name) ? "api" : name.toLowerCase().replaceAll(/[^a-z0-9]+/g, "-")

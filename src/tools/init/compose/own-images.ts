@@ -1,5 +1,6 @@
 // An image without a build may be the repository's own. Commits deploy it only if immunity.yaml names its Dockerfile.
 import { posix } from "node:path"
+import { textAt } from "../../../config/compose/yaml-tree.ts"
 import { nameOfImage } from "../../../core/model/known-images.ts"
 import { type Dockerfile, dockerfilesOf, isDevelopmentImage } from "../dockerfiles.ts"
 import { readPackage } from "../package-json.ts"
@@ -45,8 +46,14 @@ export function unbuiltImages(
         return []
       }
     })
-  /** Another Compose file builds the same service from the same folder, or the Dockerfile's path has its name. */
+  /** Another Compose file builds the same image, or the same service from the same folder; or the path has its name. */
   const likeness = ({ name, image }: Service, { path, context }: Dockerfile): number =>
+    4 *
+      Number(
+        neighbours.some(
+          ({ tree, dockerfile }) => textAt(tree, "image") === image && dockerfile?.path === path,
+        ),
+      ) +
     2 * Number(neighbours.some((other) => other.name === name && other.dockerfile?.context === context)) +
     Number(wordsOf(path).some((word) => wordsOf(`${nameOfImage(image)} ${name}`).includes(word)))
   const isOwn = (service: Service): boolean =>

@@ -58,6 +58,18 @@ describe("roles", () => {
     ])
   })
 
+  it("takes the Dockerfile with which another Compose file builds that image", () => {
+    const image = "team/frontend:latest"
+    const { services } = proposed(
+      { web: { image, ports: [3000] } },
+      {
+        "Dockerfile.build": nodeImage,
+        "compose.build.yml": { services: { web: { image, build: { dockerfile: "Dockerfile.build" } } } },
+      },
+    ).proposal
+    expect(services.web?.build).toMatchObject({ dockerfile: "Dockerfile.build" })
+  })
+
   it.for(["none", "web=none"])("pulls that image instead with --dockerfile %s", (dockerfile) => {
     const { services } = proposed(
       { web: { image: "ghcr.io/team/shop", ports: [3000] } },

@@ -7,10 +7,11 @@ import { lookupFor } from "../../../core/model/compose/values.ts"
 import { nameOfImage } from "../../../core/model/known-images.ts"
 import type { Policy } from "../../../core/model/policy.ts"
 import { officialImageOf } from "../../../data/services/compose/settings.ts"
+import { isWithin } from "../../../lib/file-trees.ts"
 import { readDockerfile } from "../dockerfiles.ts"
 import { below, type Project } from "../project.ts"
 import { publicVariable } from "../static-project.ts"
-import { catalogOf, type Variable, variableNamed } from "../variables/catalog.ts"
+import { catalogOf, envFile, type Variable, variableNamed } from "../variables/catalog.ts"
 import { connectionOf } from "../variables/connections.ts"
 import { isOwnAddress, namesLocalhost } from "../variables/own-address.ts"
 import { expectedVariables } from "../variables/settings.ts"
@@ -162,7 +163,18 @@ function undeclaredSlots(container: ComposeContainer, project: Project, policy: 
   }
   if (!build) return []
   const dockerfile = readDockerfile(project, build.dockerfile, build)
-  const catalog = catalogOf(below(project, build.context))
+  const context = below(project, build.context)
+  // Images with the same context may each have only a part of it.
+  const sources = dockerfile.copied.map((source) =>
+    posix.join(source.replace(/[^/]*[*?[$].*/, ""), ".").replace(/\/$/, ""),
+  )
+  const isInImage = (file: string): boolean =>
+    envFile.test(file) || sources.includes(".") || isWithin(file, sources)
+  const catalog = catalogOf(
+    container.mounts.some(({ kind }) => kind === "commit")
+      ? context
+      : { ...context, files: context.files.filter(isInImage) },
+  )
   const expected = takesAll
     ? expectedVariables(catalog)
     : expectedVariables(catalog.filter((one) => /SECRET|ALLOWED_HOSTS/.test(one.name)))

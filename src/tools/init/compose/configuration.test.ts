@@ -289,3 +289,10 @@ it.for([
     expect(seen["web.FORWARDED_ALLOW_IPS"]).toBe(trusted)
   },
 )
+
+it("names a development mode that the Compose file fixes, until the owner overrides it", () => {
+  const services = withEnvironment({ NODE_ENV: "development" })
+  expect(configured(services).configuration.inDevelopment).toEqual(["web.NODE_ENV"])
+  const given = { "web.NODE_ENV": "production" }
+  expect(configured(services, {}, { given }).configuration.inDevelopment).toEqual([])
+})

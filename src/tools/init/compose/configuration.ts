@@ -13,7 +13,7 @@ import { trustedAddresses } from "../python-servers.ts"
 import { variableNamed } from "../variables/catalog.ts"
 import { serviceOfScheme } from "../variables/connections.ts"
 import { isLocalByDesign, listsHosts, namesLocalhost, type OwnAddress } from "../variables/own-address.ts"
-import { isConfidential, standInFor } from "../variables/settings.ts"
+import { isConfidential, isModeVariable, standInFor } from "../variables/settings.ts"
 import { buildFilesOf } from "./build-files.ts"
 import { hostsNamedBy } from "./entry.ts"
 import { furtherRoute, labelOf, portsOnLocalhost, unroutedAmong } from "./further-routes.ts"
@@ -36,6 +36,8 @@ export type Configuration = {
   readonly buildConfig: readonly string[]
   /** The variables that still name localhost, as NAME=VALUE. */
   readonly local: readonly string[]
+  /** The keys, such as api.NODE_ENV, that the Compose file fixes to development. Its image may depend on that. */
+  readonly inDevelopment: readonly string[]
   /** A committed credential, which a sandbox would use too. */
   readonly committedCredential: string | undefined
 }
@@ -142,6 +144,9 @@ export function configurationOf(
           .map(({ name, text }) => (isConfidential(name, text) ? name : `${name}=${text}`)),
       ),
     ],
+    inDevelopment: effective.flatMap(({ key, name, text }) =>
+      isModeVariable(name) && /^development$/i.test(text) ? key : [],
+    ),
     committedCredential: effective.find(
       ({ name, text }) =>
         text !== "" &&

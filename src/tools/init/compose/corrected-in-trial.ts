@@ -6,10 +6,11 @@ import { isExplorable } from "../trial/judge-site.ts"
 import { fails, type Verdict } from "../verdict.ts"
 import { correctionOf, withObservations } from "./corrections.ts"
 import { type Draft, draftOf, type Setting } from "./draft.ts"
-import { judgeProduct } from "./judge-product.ts"
+import { type Circumstances, judgeProduct } from "./judge-product.ts"
 import type { ProductTrials } from "./product-trials.ts"
 import type { Proposal } from "./proposal.ts"
 import { type ProductRun, stages } from "./run-product.ts"
+import { releaseAnswer } from "./table.ts"
 import { keysLacking, openKeys } from "./values.ts"
 
 export type Outcome = {
@@ -31,6 +32,7 @@ export async function correctedInTrial(
   const chosen = listIn(options.role).map((pair) => pair.replace(/\s*=.*/, ""))
   const [tried, written] = [new Set<string>(), productionValues()]
   let beforeGuess: (Outcome & { readonly reach: number }) | undefined
+  let failedMigration: Circumstances["failedMigration"]
   for (let proposal = first; ; ) {
     tried.add(JSON.stringify(proposal))
     const draft = draftOf(proposal, setting)
@@ -48,7 +50,7 @@ export async function correctedInTrial(
     // An existing production.env is not completed.
     const isIncomplete = Object.keys(written).length > 0 && keysLacking(values, written).length > 0
     const circumstances = {
-      ...{ project, services, policy, warnings, values },
+      ...{ project, services, policy, warnings, values, failedMigration },
       isConditional: run.standIns.length > 0 || isIncomplete,
       isApi: !correction && (await isApi(run.front, options)),
     }
@@ -66,8 +68,9 @@ export async function correctedInTrial(
     if (!correction) return best
     trials.report(`  ${correction.because}`)
     // A guessed release command that has failed is nothing to return to.
-    if (run.failure?.stage !== "release" || proposal.isReleaseDeclared)
-      beforeGuess = correction.isGuess ? best : undefined
+    if (run.failure?.stage === "release" && !proposal.isReleaseDeclared)
+      failedMigration ??= { ...run.failure, command: releaseAnswer(proposal.release) }
+    else beforeGuess = correction.isGuess ? best : undefined
     proposal = correction.proposal
   }
 }

@@ -81,6 +81,10 @@ export async function describeProduct(
           ? `only ${path} leads to ${service}. If visitors need its other paths, such as /media, give it a host instead`
           : [],
       ),
+      ...(draft.configuration?.inDevelopment ?? []).map(
+        (key) =>
+          `${key} is development, so visitors may see error details. If the image runs without that, add ${key}=production to production.env`,
+      ),
       ...(named && !host
         ? [
             `production has no domain, although the project names ${named}; add host to its region, and to the addresses in production.env`,

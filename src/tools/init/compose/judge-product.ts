@@ -22,10 +22,14 @@ export type Circumstances = {
   readonly values: readonly Value[]
   /** The run had other values than production.env has. */
   readonly isConditional: boolean
+  /** The first guessed release command that has failed in an earlier run. */
+  readonly failedMigration?: (Failure & { readonly command: string }) | undefined
 }
 
-const addMigration =
-  'Add the command that creates them to immunity.yaml, as in release: { service: api, run: "npm run migrate" }'
+const addMigration = ({ failedMigration: failed }: Circumstances): string =>
+  failed
+    ? `The migration "${failed.command}" was tried, and ${failed.because} (${diagnose(failed.log)?.line ?? "no output"}). Make it work in the image, and add it to immunity.yaml as release, with service and run`
+    : 'Add the command that creates them to immunity.yaml, as in release: { service: api, run: "npm run migrate" }'
 
 export function judgeProduct(run: ProductRun, circumstances: Circumstances): Verdict {
   const { failure, front, workers = [], unkept = [], tables } = run
@@ -39,7 +43,7 @@ export function judgeProduct(run: ProductRun, circumstances: Circumstances): Ver
       ? "It has tried to reach the network, which the trial allows only with --trial-network"
       : undefined
     return fails(
-      [`${problem}${causeIn(own, policy)}`, ...(container ? [] : circumstances.warnings), hint]
+      [`${problem}${causeIn(own, circumstances)}`, ...(container ? [] : circumstances.warnings), hint]
         .filter(Boolean)
         .join(". "),
       own,
@@ -67,7 +71,7 @@ export function judgeProduct(run: ProductRun, circumstances: Circumstances): Ver
   if (run.needsToRunAlone)
     return fails("a second instance does not start beside the first. Set strategy: recreate in each region")
   if (tables?.after === 0 && tables.isUsed)
-    return fails(`it runs, but its database has no tables. ${addMigration}`)
+    return fails(`it runs, but its database has no tables. ${addMigration(circumstances)}`)
   const { containers = [] } = policy.run.compose ?? {}
   const lasting = containers.filter(({ role, runsOnce }) => role === "instance" && !runsOnce)
   const started = [
@@ -106,7 +110,8 @@ function problemOf({ stage, because }: Failure): string {
 }
 
 /** The line of the log that names the cause, with its container and any remedy. */
-function causeIn(log: string, { app }: Policy): string {
+function causeIn(log: string, circumstances: Circumstances): string {
+  const { app } = circumstances.policy
   const diagnosis = diagnose(log)
   if (!diagnosis?.isError) return ""
   const { line, cause } = diagnosis
@@ -114,7 +119,7 @@ function causeIn(log: string, { app }: Policy): string {
   const quoted = `. ${container ?? "It"} logs: `
   const own = {
     "missing-variable": `Set it in production.env, as ${container ?? "SERVICE"}.${cause?.kind === "missing-variable" ? cause.name : ""}=VALUE`,
-    "missing-table": addMigration,
+    "missing-table": addMigration(circumstances),
     "database-unreachable":
       "Correct the database's address in production.env; its host is the name of its service",
     "rejected-host": "Add the domain to the hosts that the application allows",

@@ -1,8 +1,10 @@
+import { execFile, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { chmodSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
+import { promisify } from "node:util"
 import { expect, it, onTestFinished } from "vitest"
 import { findBrowser } from "../../browser/find-browser.ts"
 import type { RecordRequest } from "../../browser/runner/protocol.ts"
@@ -40,5 +42,25 @@ it.skipIf("problem" in findBrowser())(
       new Set(["GET https://shop.example/", "GET https://api.shop.example/items"]),
     )
     expect(run.observations[0]?.text.join()).toContain("Tea")
+  },
+)
+
+const ownNetwork = process.getuid?.() === 0 ? ["--net"] : ["--user", "--map-root-user", "--net"]
+
+it.skipIf("problem" in findBrowser() || spawnSync("unshare", [...ownNetwork, "ip", "link"]).status !== 0)(
+  "loads a page again if an address of the machine has changed meanwhile, as when a container starts",
+  async () => {
+    const folder = testFolder()
+    chmodSync(folder, 0o755)
+    const script = join(import.meta.dirname, "network-change.fixture.ts")
+
+    const { stdout } = await promisify(execFile)("unshare", [
+      ...ownNetwork,
+      ...[process.execPath, script, join(folder, "browser")],
+    ])
+
+    const { requests, text } = JSON.parse(stdout)
+    expect(requests).not.toContainEqual(expect.objectContaining({ status: 0 }))
+    expect(text.join()).toContain("Tea")
   },
 )

@@ -32,6 +32,7 @@ type Done = Partial<Pick<StepResult, "entered" | "needsOtherInput" | "data" | "o
 const [loadTimerMs, inputTimerMs, patientTimerMs] = [100, 500, 1_500]
 /** A sign-in may show a message before it redirects. */
 const redirectTimerMs = 3_000
+const maxReloads = 3
 
 /** Carries out steps and observes them, for a recording and a replay alike. */
 export class Journey {
@@ -151,6 +152,11 @@ export class Journey {
       visitor,
       action.kind === "press" || action.kind === "submit" ? inputTimerMs : loadTimerMs,
     )
+    for (let left = maxReloads; left > 0 && action.kind === "open" && tab.traffic.isInterrupted; left--) {
+      await tab.traffic.take()
+      await this.#act(tab, before, step)
+      view = await this.#rest(visitor, loadTimerMs)
+    }
     const showsForm = (key: string | undefined): boolean =>
       view.forms.some(({ control }) => control.key === key)
     if (action.kind === "submit" && action.purpose !== "data" && view.url === before.url)

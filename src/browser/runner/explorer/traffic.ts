@@ -28,6 +28,11 @@ const isData = (request: Request): boolean => ["xhr", "fetch"].includes(request.
 export class Traffic {
   /** Rises with each request and response. */
   events = 0
+  /**
+   * Since the last `take`, Chromium has given up a connection because an address of this machine changed, as it does
+   * whenever a container starts.
+   */
+  isInterrupted = false
   readonly #page: Page
   readonly #site: Site
   readonly #network: Network
@@ -50,7 +55,9 @@ export class Traffic {
     )
     page.on("requestfinished", (request) => this.#ended(request))
     page.on("requestfailed", (request) => {
-      if (request.failure()?.errorText !== "net::ERR_ABORTED") this.#responded(request, 0)
+      const reason = request.failure()?.errorText
+      if (reason === "net::ERR_NETWORK_CHANGED") this.isInterrupted = true
+      if (reason !== "net::ERR_ABORTED") this.#responded(request, 0)
       this.#ended(request)
     })
     page.on("websocket", (socket) =>
@@ -103,7 +110,7 @@ export class Traffic {
     this.#requests = []
     this.#problems = []
     this.#bodies = []
-    this.#isFresh = this.#hasOtherEffect = false
+    this.#isFresh = this.#hasOtherEffect = this.isInterrupted = false
     const data = (await Promise.all(bodies)).flat().slice(0, maxValues)
     return { requests, problems, data, isFresh, hasOtherEffect }
   }

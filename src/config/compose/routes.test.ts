@@ -148,3 +148,30 @@ it("stops where two services would get the same requests", () => {
     expect.stringContaining("the same requests"),
   ])
 })
+
+const redirecting = (regex: string, replacement: string) => ({
+  web: labels(
+    "routers.a.rule=Host(`a.test`)",
+    "routers.a.middlewares=move",
+    `middlewares.move.redirectregex.regex=${regex}`,
+    `middlewares.move.redirectregex.replacement=${replacement}`,
+    "middlewares.move.redirectregex.permanent=true",
+  ),
+})
+
+it.each([
+  ["^https://a\\.test/(.*)", `https://www.a.test/$\${1}`],
+  ["^https?://www\\.a\\.test/(.*)$$", "https://a.test/$$1"],
+  ["^(http|https)://www\\.(.+)", `$\${1}://$\${2}`],
+  ["^(http|https)://(?:www\\.)?(.+)", `$\${1}://www.$\${2}`],
+])("runs without the redirect of www from %s to %s", (regex, replacement) => {
+  expect(routesIn(redirecting(regex, replacement))).toContainEqual({ service: "web", port: 80 })
+})
+
+it.each([
+  ["^https://a\\.test/admin(.*)", "https://www.a.test/admin"],
+  ["^https://a\\.test/(.*)", "https://www.sign-in.test/"],
+  ["^https://www\\.a\\.test/(.*)", "https://a.test/maintenance"],
+])("stops at the redirect from %s to %s", (regex, replacement) => {
+  expect(errorsIn(read(redirecting(regex, replacement))).join()).toContain("move may control access")
+})

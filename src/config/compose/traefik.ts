@@ -181,14 +181,30 @@ export function effectsOf(product: Product, member: Member, list: Tree | undefin
       else if (key.startsWith("redirectscheme.")) {
         redirects = true
         product.report.ignore(tree, "the router redirects to HTTPS itself")
-      } else if (/^compress(\.|$)|^stripprefix\.forceslash$/.test(key))
+      } else if (key.startsWith("redirectregex.") && isWwwRedirect(settings))
+        product.report.ignore(tree, "list the other host name under the region's redirect instead")
+      else if (/^compress(\.|$)|^stripprefix\.forceslash$/.test(key))
         product.report.ignore(tree, "it does not change what the application receives")
       else product.report.refuse(list, accessFix(member.name, name))
   }
   return { prefixes, redirects }
 }
 
-type Middlewares = ReadonlyMap<string, readonly { readonly key: string; readonly tree: Tree }[]>
+type Settings = readonly { readonly key: string; readonly tree: Tree }[]
+type Middlewares = ReadonlyMap<string, Settings>
+
+/** It adds or removes `www.` for every path. A redirect that names a path, or leads elsewhere, may hide something. */
+function isWwwRedirect(settings: Settings): boolean {
+  const [from, to] = ["regex", "replacement"].map((name) => {
+    const setting = settings.find(({ key }) => key === `redirectregex.${name}`)
+    // What remains is the host and the path, as far as they are literal.
+    return (setting ? textIn(setting.tree) : "")
+      .replace(/^.*?:\/\//, "")
+      .replaceAll(/\$+\{?\d\}?|\(\.[*+]\)|\(\?:www\\*\.\)\?|[\\$]/g, "")
+      .replace(/\/\??$/, "")
+  })
+  return !from?.includes("/") && (from === `www.${to}` || to === `www.${from}`)
+}
 
 const knownMiddlewares = new WeakMap<Product, Middlewares>()
 

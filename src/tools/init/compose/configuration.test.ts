@@ -296,3 +296,8 @@ it("names a development mode that the Compose file fixes, until the owner overri
   const given = { "web.NODE_ENV": "production" }
   expect(configured(services, {}, { given }).configuration.inDevelopment).toEqual([])
 })
+
+it("takes the Dockerfile's value for a variable that has no example", () => {
+  const services = withEnvironment({ PORT: "${WEB_PORT}" })
+  expect(configured(services, { Dockerfile: `${nodeImage}\nENV PORT=80` }).seen["web.PORT"]).toBe("80")
+})

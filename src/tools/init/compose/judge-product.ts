@@ -1,4 +1,5 @@
 // Turns a run of a product into a verdict, with advice from the request or the container that has failed.
+import { posix } from "node:path"
 import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf } from "../../../agent/diagnosis/remedy.ts"
 import { linesOfContainer, splitLine } from "../../../core/model/compose/logs.ts"
@@ -7,6 +8,7 @@ import { leftOutOfProduct } from "../left-out.ts"
 import { union } from "../plan.ts"
 import type { Project } from "../project.ts"
 import { judgeSite } from "../trial/judge-site.ts"
+import { envFile } from "../variables/catalog.ts"
 import { fails, type Verdict } from "../verdict.ts"
 import type { Failure, ProductRun } from "./run-product.ts"
 import type { Service } from "./services.ts"
@@ -31,6 +33,9 @@ const addMigration = ({ failedMigration: failed }: Circumstances): string =>
     ? `The migration "${failed.command}" was tried, and ${failed.because} (${diagnose(failed.log)?.line ?? "no output"}). Make it work in the image, and add it to immunity.yaml as release, with service and run`
     : 'Add the command that creates them to immunity.yaml, as in release: { service: api, run: "npm run migrate" }'
 
+/** In an application's log. Without the network, a lookup fails before any connection can be counted. */
+const failedLookup = /(EAI_AGAIN|ENOTFOUND) [\w-]+\.\w|Temporary failure in name resolution/
+
 export function judgeProduct(run: ProductRun, circumstances: Circumstances): Verdict {
   const { failure, front, workers = [], unkept = [], tables } = run
   const { project, services, policy, values, isApi } = circumstances
@@ -39,17 +44,16 @@ export function judgeProduct(run: ProductRun, circumstances: Circumstances): Ver
   const isConditional = circumstances.isConditional || emptySecrets(values).length > 0
   const explain = (problem: string, log: string, container?: string): Verdict => {
     const own = (container && linesOfContainer(log, container)) || log
-    const hint = run.callsNetwork
-      ? "It has tried to reach the network, which the trial allows only with --trial-network"
-      : undefined
-    return fails(
-      [`${problem}${causeIn(own, circumstances)}`, ...(container ? [] : circumstances.warnings), hint]
-        .filter(Boolean)
-        .join(". "),
-      own,
-    )
+    const hints = [
+      open.length > 0 && `It may need what production.env lacks: ${open.join(", ")}`,
+      ...(container ? [] : circumstances.warnings),
+      (run.callsNetwork || failedLookup.test(own)) &&
+        "It has tried to reach the network, which the trial allows only with --trial-network",
+    ]
+    return fails([`${problem}${causeIn(own, circumstances)}`, ...hints].filter(Boolean).join(". "), own)
   }
-  if (failure?.stage === "build" || failure?.stage === "services") return fails(failure.because, failure.log)
+  if (failure?.stage === "build") return fails(failure.because + uncommittedIn(services), failure.log)
+  if (failure?.stage === "services") return fails(failure.because, failure.log)
   if (failure) return explain(problemOf(failure), failure.log, failure.container)
   const { kind, evidence } = front?.development ?? {}
   if (kind === "server")
@@ -98,6 +102,18 @@ export function judgeProduct(run: ProductRun, circumstances: Circumstances): Ver
       ],
     },
   )
+}
+
+/** An env file is left out, because `init` gives the build one. */
+function uncommittedIn(services: readonly Service[]): string {
+  const paths = services.flatMap(({ dockerfile }) =>
+    (dockerfile?.missing ?? []).flatMap((source) =>
+      envFile.test(source) ? [] : posix.join(dockerfile?.context ?? "", source),
+    ),
+  )
+  return paths.length > 0
+    ? `. A build gets only committed files, which do not include ${union(paths).join(" or ")}. Create what the image needs in its Dockerfile, or mount it`
+    : ""
 }
 
 function problemOf({ stage, because }: Failure): string {

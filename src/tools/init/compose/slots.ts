@@ -63,6 +63,8 @@ export function slotsOf(policy: Policy, project: Project): readonly Slot[] {
     const fromFiles = new Map(uncommittedFiles(container).flatMap((path) => [...examplesFor(project, path)]))
     const routes = (policy.run.compose?.routes ?? []).filter(({ service }) => service === container.name)
     const { lookup } = lookupFor(container, {}, () => "")
+    const { build } = container
+    const ofImage = build ? readDockerfile(project, build.dockerfile, build).env : {}
     const ofBuild = templatesOf({ ...container, environment: [], envFiles: [], command: undefined })
     for (const template of [...templatesOf(container), ...routes.flatMap(({ hosts = [] }) => hosts)])
       for (const { name, operator, argument } of referencesIn(template)) {
@@ -73,9 +75,11 @@ export function slotsOf(policy: Policy, project: Project): readonly Slot[] {
         const assigned = container.environment.find(
           ({ value }) => value === template && partsOf(template).filter(Boolean).length === 1,
         )
+        // Without a value, the assignment would replace the image's own with nothing.
+        const example = fromFiles.get(name) ?? examples.get(name) ?? (assigned && ofImage[assigned.name])
         add({
           key: name,
-          variable: variableOf(name, current || (fromFiles.get(name) ?? examples.get(name))),
+          variable: variableOf(name, current || example),
           current,
           need:
             current === undefined

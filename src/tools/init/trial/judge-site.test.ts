@@ -49,6 +49,11 @@ it.for<[string, Partial<Visit>, RegExp]>([
     /its API call got a response/,
   ],
   ["an API that needs an account", { recording: recorded([call("GET /api/me", 401)]) }, /returned HTTP 200/],
+  [
+    "a page whose own form has no handler",
+    { recording: recorded([{}, call("POST /catalog", 405, { isPage: true })]) },
+    /- reading what was saved/,
+  ],
   ["an API without a front page", { front: { ...front, status: 404 }, isApi: true }, /returned HTTP 404/],
   [
     "one container without a browser",

@@ -127,7 +127,8 @@ function browserProblem(
   const isRefused = (request: SeenRequest): boolean =>
     isFailed(request) ||
     request.status === 404 ||
-    ([403, 405].includes(request.status) && (request.isPage || Boolean(request.isHtml)))
+    (request.status === 403 && request.isPage) ||
+    ([403, 405].includes(request.status) && Boolean(request.isHtml))
   // One failure may come from an awkward value that the browser has entered.
   const writes = all.filter(isWrite)
   const refused = writes.some(({ status, isHtml }) => status > 0 && status < 400 && !isHtml)

@@ -32,6 +32,7 @@ export async function describeProject(options: InitOptions): Promise<Description
     throw refusal(`package.json is not valid JSON: ${problem}. Correct it and run immunity init again`)
   const { project = own, root, folder } = buildRootOf(process.cwd()) ?? {}
   const app = options.app ?? nameOf(own)
+  refuseInvalidSettings(app, options.test)
   const [ports, engine] = [await freePair(app), await engineSocket()]
   const questions = new Questions(options, options.askForHost !== undefined)
   const names = repositoryNames(project, [
@@ -107,6 +108,14 @@ export async function describeProject(options: InitOptions): Promise<Description
     by: plan.by,
     choices: questions.choices,
   }
+}
+
+/** A file for a Compose product is written even if it is invalid, so that its owner can correct it there. */
+function refuseInvalidSettings(app: string, test: string | undefined): void {
+  const regions = [{ name: "production", listen: 8080 }]
+  const text = JSON.stringify({ version: 1, app, start: "true", test, regions })
+  const read = readPolicy(text, { file: "immunity.yaml" })
+  if ("problems" in read) throw refusal(`the file would be invalid: ${read.problems[0]?.message}`)
 }
 
 async function whyNoCompose(

@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process"
+import { execFileSync, spawn } from "node:child_process"
 import { chmodSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
@@ -337,6 +337,15 @@ describe("CLI commands", () => {
       slowMinute,
     )
     expect(await responses()).toBe(true)
+  })
+
+  it("lists an application that has no region yet", async () => {
+    const repository = join(cluster.dir, "blank")
+    execFileSync("git", ["init", "--quiet", "--initial-branch=main", repository])
+    cluster.commit("no configuration", "none", {}, repository)
+    await run("app", "add", repository, "--name", "blank")
+    const { stdout } = await run("ls", "blank")
+    expect(stdout).toMatch(/^blank +has no region yet. To see why, run: immunity status blank\n$/)
   })
 
   it("may close its pipe before the output is complete", async () => {

@@ -32,7 +32,9 @@ export function addLs(program: Command): void {
             `${app.padEnd(16)} ${region.padEnd(12)} ${ready}/${size} ready  ${(hosts?.join(",") ?? listen).padEnd(16)} ${release}`,
           )
         }
-        if (rows.length === 0) line("No applications yet. Add one with: immunity app add URL")
+        for (const { app } of apps.filter(({ regions }) => regions.length === 0))
+          line(`${app.padEnd(16)} has no region yet. To see why, run: immunity status ${app}`)
+        if (apps.length === 0) line("No applications yet. Add one with: immunity app add URL")
       })
     },
   )

@@ -8,8 +8,11 @@ import { hashOfToken } from "../../src/auth/users.ts"
 import { CoreWorld } from "../../src/testing/core-world.ts"
 import { servedRoutes } from "../../src/testing/served-routes.ts"
 import { slowMinute } from "../../src/testing/wait.ts"
+import { freePorts } from "../../src/tools/demo/free-ports.ts"
+import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { apiAlone } from "../support/api-alone.ts"
 import { clusterForTests } from "../support/for-tests.ts"
+import { immunity } from "../support/run.ts"
 
 const pipeline = (app: string, port: number | undefined): string => `version: 1
 app: ${app}
@@ -133,6 +136,50 @@ it(
     const exposed = [`/v1/logs?job=${foreign.job}`, `/e/${hash}`, "/a/papi/servers", "/v1/events"]
     for (const url of exposed) expect(await read(url, cluster.plane.token, last), url).toContain("bank")
     expect(await read(`/v1/logs?instance=${own.instance}`, reader, last)).toContain("logged-by-papi")
+  },
+  3 * slowMinute,
+)
+
+it(
+  "prints the log of a crashed instance for a reader of its application, whose name begins with another's",
+  async () => {
+    const app = "bank-api"
+    const { instance } = await deploy(
+      app,
+      cluster.repositoryOf("third", "examples/papi", pipeline(app, (await freePorts(1))[0])),
+    )
+    const token = {
+      name: "api",
+      apps: { [app]: "look" as const },
+      hash: hashOfToken(reader),
+      until: Date.now() + 10 * slowMinute,
+    }
+    await writeAccess(join(cluster.dir, "server", "access.json"), {
+      people: [],
+      tokens: [token],
+      private: true,
+    })
+    const logs = (name: string) =>
+      immunity(["logs", name], { IMMUNITY_SERVER: cluster.url, IMMUNITY_TOKEN: reader })
+    expect(await logs(instance)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(`logged-by-${app}`),
+    })
+    expect((await logs("bank-production-r1-1")).code).toBe(4)
+
+    for (const { pid } of processesOf(`${join(cluster.dir, "server", "agent", "run", instance)}/`))
+      process.kill(pid, "SIGKILL")
+    await cluster.until(
+      "the replacement",
+      async () =>
+        (await cluster.call<InstanceView[]>("GET", `/v1/apps/${app}/servers`)).some(
+          ({ id }) => id === instance,
+        )
+          ? undefined
+          : true,
+      slowMinute,
+    )
+    expect((await logs(app)).stdout).toMatch(new RegExp(`^${instance} +\\| logged-by-${app}`, "m"))
   },
   3 * slowMinute,
 )

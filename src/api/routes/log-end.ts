@@ -4,7 +4,7 @@ import type { Recorded } from "../../core/state/events.ts"
 import { LogCursor, logSize } from "../../lib/log-cursor.ts"
 import type { Agent } from "../../ports/agent.ts"
 import type { ApiParts } from "../parts.ts"
-import { possibleOwners } from "./log.ts"
+import { possibleOwners, recordedOwners } from "./log.ts"
 
 /** Only the tail of a log reflects the current state. */
 const maxBytes = 1024 * 1024
@@ -62,12 +62,5 @@ export async function endOfLog(
   return ""
 }
 
-/** The region `billing-live` of `shop` and the region `live` of `shop-billing` give their instances the same IDs. */
-async function isShared(parts: ApiParts, id: string): Promise<boolean> {
-  const apps = possibleOwners(parts, id)
-  if (apps.length < 2) return false
-  const journals = await Promise.all(apps.map((app) => parts.journal.read(app, 0)))
-  const uses = ({ event }: Recorded): boolean =>
-    ("instance" in event && event.instance === id) || ("job" in event && event.job === id)
-  return journals.filter((events) => events.some(uses)).length > 1
-}
+const isShared = async (parts: ApiParts, id: string): Promise<boolean> =>
+  possibleOwners(parts, id).length > 1 && (await recordedOwners(parts, id)).length > 1

@@ -350,6 +350,7 @@ export function entryOf(stored: StoredEvent): TimelineEntry {
     because: stored.because,
     rollout: "rollout" in event ? event.rollout : undefined,
     region: "region" in event ? event.region : undefined,
+    instance: "instance" in event ? event.instance : undefined,
     evidence:
       event.type === "evaluated"
         ? event.evaluation.evidence

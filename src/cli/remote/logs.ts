@@ -1,5 +1,5 @@
 import type { Command } from "commander"
-import type { AppView, InstanceView, RolloutView } from "../../api/contract/views.ts"
+import type { AppView, InstanceView, RolloutView, TimelineEntry } from "../../api/contract/views.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { LogCursor } from "../../lib/log-cursor.ts"
 import { logText } from "./log-text.ts"
@@ -28,16 +28,18 @@ export function addLogs(program: Command): void {
       const services = (view.services ?? []).flatMap(({ id, state }) =>
         id && state !== "stopped" ? { id } : [],
       )
-      await ofAll(app, services, [...instances, ...(await failedInstances(view, options))], options)
+      const ended = [...(await failedInstances(view, options)), ...(await crashedInstances(app, options))]
+      await ofAll(app, services, [...instances, ...ended], options)
     })
 }
 
-/** Undefined where no application has this name. */
+/** Undefined where the user may see no application of this name, so it may be that of a log. */
 const instancesOf = (app: string, options: Options): Promise<readonly InstanceView[] | undefined> =>
   client(options)
     .get<readonly InstanceView[]>(`/v1/apps/${encodeURIComponent(app)}/servers`)
     .catch((error: unknown) => {
-      if (error instanceof Stop && error.code === exit.usage) return undefined
+      if (error instanceof Stop && (error.code === exit.usage || error.code === exit.forbidden))
+        return undefined
       throw error
     })
 
@@ -50,6 +52,18 @@ async function failedInstances(
   if (newest?.tone !== "bad") return []
   const { failedInstance: id } = await client(options).get<RolloutView>(`${path}/rollouts/${newest.number}`)
   return id === undefined ? [] : [{ id }]
+}
+
+const recentCrashes = { count: 3, withinMs: 24 * 3_600_000 }
+
+/** Their replacements are listed instead of them, but only their own logs have the cause. */
+async function crashedInstances(app: string, options: Options): Promise<readonly Logged[]> {
+  const path = `/v1/apps/${encodeURIComponent(app)}/timeline?limit=1000`
+  return (await client(options).get<readonly TimelineEntry[]>(path))
+    .filter(({ type, at }) => type === "instance-crashed" && Date.now() - at < recentCrashes.withinMs)
+    .flatMap(({ instance }) => (instance === undefined ? [] : { id: instance }))
+    .slice(0, recentCrashes.count)
+    .toReversed()
 }
 
 const read = (kind: string, name: string, from: number, options: Options): Promise<Chunk> =>

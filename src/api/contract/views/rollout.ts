@@ -67,6 +67,7 @@ export const TimelineEntry = Type.Object({
   because: Type.String(),
   rollout: maybe(Type.Number()),
   region: maybe(Type.String()),
+  instance: maybe(Type.String()),
   evidence: maybe(Type.String()),
 })
 export type TimelineEntry = Static<typeof TimelineEntry>

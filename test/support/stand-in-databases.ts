@@ -9,7 +9,7 @@ import { callEngine } from "../../src/providers/containers/wire.ts"
 import { buildBaseImage } from "../../src/tools/containers/base-image.ts"
 
 const tools = [
-  "sh bash env nice rm ln ls grep head tail sed sleep cat id mkdir chown chmod cp mv mktemp touch",
+  "sh bash env rm ln ls grep head tail sed sleep cat id mkdir chown chmod cp mv mktemp touch",
   "dirname basename expr tr find hostname printenv setpriv",
 ].flatMap((line) => line.split(" ").map((name) => `/usr/bin/${name}`))
 

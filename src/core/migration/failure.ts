@@ -22,6 +22,21 @@ const rowErrors: readonly (readonly [RegExp, string])[] = [
   ],
 ]
 
+/** Errors of migration tools whose exception, such as Django's `CommandError`, says nothing by itself. */
+const toolErrors: readonly (readonly [RegExp, string])[] = [
+  [
+    /Conflicting migrations detected|Multiple head revisions are present/,
+    "two migrations follow the same one, and need a migration that merges them",
+  ],
+  [
+    /reference nonexistent parent node|Cannot find a migration matching|Can't locate revision identified by/,
+    "it needs a migration that is not in the commit",
+  ],
+  [/is applied before its dependency/, "a migration that has run already depends on one that has not"],
+  [/No installed app with label/, "it names an application that is not installed"],
+  [/SystemCheckError: /, "the framework's checks reject the code"],
+]
+
 const exceptionName = /\b[A-Z][a-z]+(?:[A-Z][a-z]+)*(?:Error|Exception)\b/g
 
 /** `clause` has only names that the schema has too. */
@@ -36,12 +51,14 @@ export function causeOfFailure(output: string, schemas: readonly Schema[]): Fail
     const names = namesIn(lines.slice(at, at + 2).join("\n"), schemas)
     return { isCausedByRows: true, clause: names.length > 0 ? `${cause} in ${listOf(names)}` : cause }
   }
-  const { container, text } = splitLine(lines.findLast((line) => line.match(exceptionName)) ?? "")
-  const exception = text.match(exceptionName)?.at(-1)
-  return {
-    isCausedByRows: false,
-    clause: exception && container ? `${exception} in its container ${container}` : exception,
-  }
+  const explained = (line: string): string | undefined =>
+    toolErrors.find(([pattern]) => pattern.test(line))?.[1]
+  const { container, text } = splitLine(
+    lines.findLast((line) => explained(line) ?? line.match(exceptionName)) ?? "",
+  )
+  const [exception, cause] = [text.match(exceptionName)?.at(-1), explained(text)]
+  const place = exception && container ? `${exception} in its container ${container}` : exception
+  return { isCausedByRows: false, clause: [place, cause].filter(Boolean).join(": ") || undefined }
 }
 
 /** Names of indexes and of temporary tables contain those of the table and the column, between underscores. */

@@ -16,6 +16,7 @@ import {
   scriptFailure,
   settingsOf,
   stopGraceMs,
+  withLowPriority,
 } from "./runtime.ts"
 import { volumeFolder } from "./volumes.ts"
 
@@ -95,7 +96,7 @@ export class ContainerRuntime implements Runtime {
 
   async *run(code: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     const containers = await containersOf(this.#service)
-    const result = yield* containers.exec(this.#name, ["nice", ...this.#shell(code)], signal)
+    const result = yield* containers.exec(this.#name, withLowPriority(this.#shell(code)), signal)
     if (result.code !== 0) throw scriptFailure(this.#service, result.output)
   }
 

@@ -63,6 +63,15 @@ export function settingsOf({
   }
 }
 
+/** Runs a command at a low priority if the image has `nice`. */
+export const withLowPriority = (command: readonly string[]): readonly string[] => [
+  "sh",
+  "-c",
+  'command -v nice >/dev/null && exec nice "$@"; exec "$@"',
+  "sh",
+  ...command,
+]
+
 /** The error of shell code, from its output. Lines after the first error may quote rows. */
 export function scriptFailure(service: LocalService, output: string): Error {
   const lines = maskOf(service).replace(output).trim().split("\n")

@@ -265,11 +265,16 @@ export class ServiceContainers {
       body: { Detach: false, Tty: false },
       signal,
     })
-    let output = ""
+    let [errors, first] = ["", ""]
     for await (const { isStderr, data } of frames(response))
-      if (isStderr) output = `${output}${Buffer.from(data)}`.slice(-10_000)
-      else yield data
-    return { code: await this.#exitCodeOf(id, signal), output }
+      if (isStderr) errors = `${errors}${Buffer.from(data)}`.slice(-10_000)
+      else {
+        first ||= Buffer.from(data.subarray(0, 1_000)).toString()
+        yield data
+      }
+    const code = await this.#exitCodeOf(id, signal)
+    // Docker reports a program that it cannot start on the standard output.
+    return { code, output: errors || (code === 126 || code === 127 ? first : "") }
   }
 
   /** Runs a command in a running container with the input and output of this process, and returns its exit code. */

@@ -14,7 +14,7 @@ import { importFile } from "../../engines/shell.ts"
 import { startContainer } from "../container-runtime.ts"
 import { containerOf, containersOf, networkOf } from "../containers.ts"
 import { type ImageSoftware, logOf } from "../records.ts"
-import { type Runtime, type StoredService, scriptFailure, stopGraceMs } from "../runtime.ts"
+import { type Runtime, type StoredService, scriptFailure, stopGraceMs, withLowPriority } from "../runtime.ts"
 import { fileMounts, filesIn } from "./mounted-files.ts"
 import { privateRevision, removePrivateServers } from "./private-servers.ts"
 import { type AppliedContainer, isInitScript, officialImageOf, tmpfsOf } from "./settings.ts"
@@ -197,7 +197,7 @@ export class ComposeRuntime implements Runtime {
     signal: AbortSignal,
     env: Readonly<Record<string, string>> = {},
   ): AsyncGenerator<Uint8Array> {
-    const result = yield* containers.exec(name, ["nice", ...shell(code)], signal, {
+    const result = yield* containers.exec(name, withLowPriority(shell(code)), signal, {
       ...this.#variables,
       ...env,
     })

@@ -5,6 +5,7 @@ import type { Agent } from "../ports/agent.ts"
 import type { AgentContext, AgentParts } from "./agent-context.ts"
 import { AgentState } from "./agent-state.ts"
 import { artifactCommands } from "./artifacts/artifact-commands.ts"
+import { keepRoom } from "./artifacts/keep-room.ts"
 import { learnOwners } from "./artifacts/prune.ts"
 import { ChangeSignal } from "./change-signal.ts"
 import { Explanations } from "./diagnosis/explanations.ts"
@@ -125,6 +126,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     shutdown: shutdown.signal,
   }
   const monitor = new InstanceMonitor(context)
+  const roomKeeping = keepRoom(context)
   const instanceIds = async (): Promise<readonly string[]> =>
     (await compute.list(AbortSignal.timeout(5_000))).map(({ id }) => id)
 
@@ -154,6 +156,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     },
     async close() {
       monitor.close()
+      roomKeeping[Symbol.dispose]()
       context.backups?.close()
       groups?.close()
       await tasks.close()

@@ -58,7 +58,8 @@ export async function containerProviders(options: ContainerOptions): Promise<Con
   const provenances = provenancesIn(join(dir, "images"))
   // Engines report resolved paths; with others, a container's own folders would look like a change.
   const [configurations, data] = [join(realpathSync(dir), "handed"), join(realpathSync(dir), "data")]
-  const containers = dockerEngine({ socket, owner: key, host, configurations, data, networkOf })
+  const cacheFile = join(dir, "build-cache.json")
+  const containers = dockerEngine({ socket, owner: key, host, configurations, data, networkOf, cacheFile })
   const images = socket === noEngine ? registryImages({ dir: join(dir, "registry-images") }) : containers
   const { repository, login: loginFile } = options.registry ?? {}
   const registry = distributionRegistry({ containers: images, provenances, repository, loginFile })

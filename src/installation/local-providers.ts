@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs"
 import { readFile } from "node:fs/promises"
 import { join, resolve } from "node:path"
 import { artifactFolder } from "../agent/artifacts/artifacts.ts"
@@ -57,6 +58,8 @@ export function localProviders(options: LocalOptions): LocalProviders {
     return opening
   }
 
+  const hasUsedEngine = (): boolean => existsSync(join(dir, engineFile))
+
   return {
     runtimes,
     artifacts: {
@@ -70,6 +73,11 @@ export function localProviders(options: LocalOptions): LocalProviders {
       images: async () => (await containers()).transfer,
     }),
     builder: {
+      // A server that has never used an engine has no cache there, and need not have an engine.
+      forgetCache: async (app, signal) =>
+        hasUsedEngine() ? (await containers()).builder.forgetCache?.(app, signal) : undefined,
+      makeRoom: async (signal) =>
+        hasUsedEngine() ? (await containers()).builder.makeRoom?.(signal) : undefined,
       build: (spec, log, signal) =>
         spec.dockerfile === undefined && spec.images === undefined
           ? folderBuilder.build(spec, log, signal)

@@ -3,7 +3,7 @@ import type { ComposeImage } from "../core/model/compose/model.ts"
 import type { CommitId, Digest } from "../core/model/ids.ts"
 import type { Origin } from "../core/model/origin.ts"
 import type { Duration } from "../core/model/time.ts"
-import type { TrialImage } from "./containers.ts"
+import type { CacheOwner, Containers } from "./containers.ts"
 import type { JobPriority } from "./sandbox.ts"
 
 /** Paths within the artifact of a static site, and the build variable that carries `static.image`. */
@@ -48,7 +48,7 @@ export type BuildSpec = BuildVariables & {
   readonly cacheSince?: string | undefined
   /** Called as each image of a group, and each instruction of a Dockerfile, begins. */
   readonly onStep?: ((step: string) => void) | undefined
-  readonly trial?: TrialImage | undefined
+  readonly cache?: CacheOwner | undefined
   readonly network: "none" | "allowed"
   readonly timeout: Duration
   readonly priority?: JobPriority | undefined
@@ -65,6 +65,6 @@ export type Built =
   | { readonly kind: "failed"; readonly because: string }
 
 /** Builds an immutable artifact from a source tree, in a sandbox. */
-export interface Builder {
+export interface Builder extends Partial<Pick<Containers, "forgetCache" | "makeRoom">> {
   build(spec: BuildSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Built>
 }

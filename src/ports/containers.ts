@@ -122,11 +122,13 @@ export type RunningExec = {
   readonly kill: () => Promise<void>
 }
 
-/**
- * The trial of `init` leaves its image in the engine under this name, so that the next build finds the layers. Any build
- * first takes the name from the previous image, and only one that `isKept` gets it.
- */
-export type TrialImage = { readonly name: string; readonly isKept: boolean }
+/** Whose cache a build replaces. */
+export type CacheOwner = {
+  /** `APP`, or `APP.SERVICE`. */
+  readonly name: string
+  /** The image itself becomes part of the cache, so that the first release finds the layers of `init`'s trial. */
+  readonly keepsImage?: boolean | undefined
+}
 
 export type ImageSpec = {
   /** A folder with a Dockerfile. */
@@ -141,7 +143,7 @@ export type ImageSpec = {
   readonly cacheSince?: string | undefined
   /** Called with each instruction as it begins. */
   readonly onStep?: ((step: string) => void) | undefined
-  readonly trial?: TrialImage | undefined
+  readonly cache?: CacheOwner | undefined
   /** Absent for a base image, which belongs to no commit. */
   readonly commit: CommitId | undefined
   readonly origin?: Origin | undefined
@@ -242,7 +244,12 @@ export interface Containers {
   examine<T>(digest: Digest, use: (image: ImageContents) => Promise<T>, signal: AbortSignal): Promise<T>
   /** Starts a command in a running container, as its user. */
   exec(id: string, command: readonly string[]): Promise<RunningExec>
+  /** Throws, also midway, if the engine's disk is nearly full. */
   build(spec: ImageSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Digest>
+  /** Removes the build cache of an application, unless a build is running. */
+  forgetCache(app: string, signal: AbortSignal): Promise<void>
+  /** Removes the build cache of all applications if the disk is short of space, and then returns a sentence about that. */
+  makeRoom(signal: AbortSignal): Promise<string | undefined>
   /** Keeps the image that a name means, and returns its digest. It is pulled if it is missing, or if `fresh` is set. */
   adopt(
     reference: string,
@@ -287,6 +294,8 @@ export type Images = Pick<
   | "version"
   | "image"
   | "build"
+  | "forgetCache"
+  | "makeRoom"
   | "adopt"
   | "meaning"
   | "save"

@@ -47,7 +47,7 @@ async function importArtifact(
 }
 
 async function removeOthers(
-  { transfer, jobs, state, clock, groups }: AgentContext,
+  { transfer, builder, jobs, state, clock, groups }: AgentContext,
   app: AppName,
   keep: readonly Digest[],
 ): Promise<Pruned> {
@@ -58,5 +58,7 @@ async function removeOthers(
     )
   if (keep.length === 0) await jobs.explorations.forget(app)
   const isInGroup = (digest: Digest): boolean => groups?.uses(digest) ?? false
-  return prune({ agentState: state, clock, artifacts: transfer, isInGroup }, app, keep)
+  const pruned = await prune({ agentState: state, clock, artifacts: transfer, isInGroup }, app, keep)
+  if (keep.length === 0) await builder.forgetCache?.(app, AbortSignal.timeout(100_000))
+  return pruned
 }

@@ -110,7 +110,7 @@ export async function runBuild(
     images: spec.images,
     fresh: spec.fresh,
     cacheSince: spec.cacheSince,
-    trial: { name: app, isKept: false },
+    cache: { name: app },
     network: spec.network,
     timeout: spec.timeout,
     priority,

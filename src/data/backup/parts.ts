@@ -3,8 +3,8 @@ import { dirname } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import type { BackupGap } from "../../core/model/backups.ts"
 import type { AppName } from "../../core/model/ids.ts"
+import { pauseAfter, requireRoom, withinFreeSpace } from "../../lib/disk.ts"
 import { errorText } from "../../lib/error-text.ts"
-import { pauseAfter, requireRoom, withinFreeSpace } from "../disk.ts"
 import type { ServiceServer } from "../services/records.ts"
 
 /** The saving or restoring of one server. `staged` is the folder of everything but the live files. */

@@ -7,6 +7,7 @@ import { join, posix } from "node:path"
 import { listOf } from "../../core/model/format-numbers.ts"
 import { declaringFile } from "../../core/model/services.ts"
 import { readJson } from "../../lib/atomic-file.ts"
+import { withinFreeSpace } from "../../lib/disk.ts"
 import { ancestors, isWithin } from "../../lib/file-trees.ts"
 import {
   contentsOf,
@@ -15,7 +16,6 @@ import {
   possibleData,
 } from "../../providers/compute/docker/layer-contents.ts"
 import { withOwnTar } from "../../providers/containers/own-node.ts"
-import { withinFreeSpace } from "../disk.ts"
 import { containerOf, containersOf } from "./containers.ts"
 import type { StoredService } from "./runtime.ts"
 import { volumeFolder } from "./volumes.ts"

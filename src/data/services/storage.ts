@@ -13,8 +13,8 @@ import {
   type ServiceDefinition,
   serviceLogin,
 } from "../../core/model/services.ts"
+import { withinFreeSpace } from "../../lib/disk.ts"
 import { startOf } from "../../providers/compute/proc.ts"
-import { withinFreeSpace } from "../disk.ts"
 import type { OwnNames } from "../engines/engine.ts"
 import { engineOf } from "../engines/index.ts"
 import { importFile } from "../engines/shell.ts"

@@ -22,6 +22,8 @@ export type DockerBuilderParts = CommandParts &
 /** Runs the build's command, if any, and builds an image from the Dockerfile in its output folder. */
 export function dockerBuilder(parts: DockerBuilderParts): Builder {
   return {
+    forgetCache: (app, signal) => parts.containers.forgetCache(app, signal),
+    makeRoom: (signal) => parts.containers.makeRoom(signal),
     async build(spec, log, signal): Promise<Built> {
       if (spec.image !== undefined) return taken(parts, spec, spec.image, log, signal)
       const ran = await runCommand(parts, spec, log, signal)
@@ -138,10 +140,10 @@ async function image(
     )
   const tree = await parts.artifacts.add(output)
   const { commit, origin, network, priority, variables, secrets, target, onStep } = containerSpec
-  const { fresh, cacheSince, trial } = containerSpec
+  const { fresh, cacheSince, cache } = containerSpec
   const spec = { context: output, dockerfile, commit, origin, network, priority, variables, secrets }
   const digest = await containers.build(
-    { ...spec, target, fresh, cacheSince, trial, onStep, loginFor: parts.registry?.loginForBase },
+    { ...spec, target, fresh, cacheSince, cache, onStep, loginFor: parts.registry?.loginForBase },
     log,
     signal,
   )

@@ -164,7 +164,7 @@ async function imageOf(service: ComposeImage, job: Job): Promise<Digest> {
     network: build.network ?? spec.network,
     // A label with the commit would make every image new, although most commits change only one.
     isUnlabelled: true,
-    trial: spec.trial && { ...spec.trial, name: `${spec.trial.name}.${name}` },
+    cache: spec.cache && { ...spec.cache, name: `${spec.cache.name}.${name}` },
   }
   return await parts.containers.build(request, log, signal)
 }

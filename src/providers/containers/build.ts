@@ -5,8 +5,6 @@ import { createInterface } from "node:readline"
 import type { Readable } from "node:stream"
 import type { Digest } from "../../core/model/ids.ts"
 import { parseDockerfile } from "../../lib/dockerfile.ts"
-import { machineMemory, megabyte } from "../../lib/free-memory.ts"
-import { maySaveMemory } from "../../lib/small-server.ts"
 import type { BuildVariables } from "../../ports/builder.ts"
 import type { ImageSpec } from "../../ports/containers.ts"
 import { BuildLine, digestOf, InspectedImage, isImageReference, read } from "./api-schemas.ts"
@@ -15,6 +13,7 @@ import { contextPaths, packContext } from "./build-context.ts"
 import { buildFeatures } from "./build-features.ts"
 import { withSupportedFlags } from "./build-flags.ts"
 import { checkIsolation, imageProblem, type LocalImage } from "./build-isolation.ts"
+import { memoryLimit, parametersFor, withinLimits } from "./build-limits.ts"
 import { withBuildVariables } from "./build-secrets.ts"
 import { portableDockerfile, stepsIn, withCacheKey } from "./build-stages.ts"
 import { type Syntax, syntaxOf, withSyntax } from "./build-syntax.ts"
@@ -22,14 +21,10 @@ import { needsBuildKit, traceReader } from "./buildkit.ts"
 import { EngineApi } from "./engine-api.ts"
 import { EngineRefused, open } from "./wire.ts"
 
-const buildMemory = { least: 256 * megabyte, most: 4_096 * megabyte }
-/** A tenth of a container's default weight. */
-const lowPriority = { cpushares: "102" }
-
 /** Builds the image that `docker build` would make of a folder, or throws. */
 export async function buildImage(
   socket: string,
-  spec: ImageSpec & BuildVariables,
+  spec: ImageSpec & BuildVariables & { readonly onBuildKit?: () => void },
   log: (chunk: Uint8Array) => void,
   signal: AbortSignal,
 ): Promise<Digest> {
@@ -52,8 +47,9 @@ export async function buildImage(
   const { text, warnings } = withSupportedFlags(portable, dockerfile, features)
   for (const warning of warnings) note(`warning: ${warning}`)
   const instructions = parseDockerfile(text)
-  // BuildKit ignores the limits on memory and CPU, so it builds only what the classic builder cannot.
+  // Only root can limit BuildKit's memory and CPU, so it builds only what the classic builder cannot.
   const isBuildKit = hasOwnSyntax || (features.hasBuildKit && instructions.some(needsBuildKit))
+  if (isBuildKit) spec.onBuildKit?.()
   const interpreter =
     asked && isBuildKit ? await obtainInterpreter(socket, asked, spec, note, signal) : undefined
   if (asked && !isBuildKit)
@@ -95,30 +91,33 @@ export async function buildImage(
   const epoch = fixedEpochOf(spec)
   const date = epoch ?? Math.floor(Date.now() / 1_000)
   const upload = interpreter === undefined ? undefined : () => packContext(context, paths, date)
+  const limits = { memory: memoryLimit(), isLowPriority: spec.priority === "low", isBuildKit }
   const image = await withBuildVariables(
     spec,
     instructions,
     { socket, features, hasOwnSyntax, upload, signal },
     (parameters, secretFiles) => {
       const tar = upload ? undefined : packContext(context, [...paths, ...secretFiles], date)
-      return build(
-        socket,
-        tar,
-        {
-          ...query(epoch),
-          ...(spec.priority === "low" && lowPriority),
-          ...(network === "none" && features.withoutNetwork),
-          ...(spec.fresh && { nocache: "true" }),
-          ...(isBuildKit && { version: "2" }),
-          dockerfile,
-          ...(target !== undefined && { target }),
-          ...parameters,
-        },
-        (chunk) => {
-          log(chunk)
-          if (onStep) for (const step of stepsIn(Buffer.from(chunk).toString())) onStep(step)
-        },
-        signal,
+      return withinLimits(limits, signal, (limit) =>
+        build(
+          socket,
+          tar,
+          {
+            ...query(epoch),
+            ...parametersFor(limits),
+            ...(network === "none" && features.withoutNetwork),
+            ...(spec.fresh && { nocache: "true" }),
+            ...(isBuildKit && { version: "2" }),
+            dockerfile,
+            ...(target !== undefined && { target }),
+            ...parameters,
+          },
+          (chunk) => {
+            log(chunk)
+            if (onStep) for (const step of stepsIn(Buffer.from(chunk).toString())) onStep(step)
+          },
+          limit,
+        ),
       ).catch((error: unknown) => {
         throw explainFailure(error, failures)
       })
@@ -261,12 +260,4 @@ const query = (epochSeconds: number | undefined): Readonly<Record<string, string
   ...(epochSeconds !== undefined && { timestamp: String(epochSeconds) }),
   rm: "true",
   forcerm: "true",
-  memory: String(memoryLimit()),
 })
-
-/** An engine cannot make a build the kernel's first victim, so a build is stopped before it has used all that is free. */
-function memoryLimit(): number {
-  if (!maySaveMemory()) return buildMemory.most
-  const { free = buildMemory.most, freeSwap = 0 } = machineMemory() ?? {}
-  return Math.max(buildMemory.least, Math.min(buildMemory.most, free + freeSwap))
-}

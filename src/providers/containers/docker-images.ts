@@ -3,10 +3,11 @@ import type { Readable } from "node:stream"
 import type { Static } from "typebox"
 import type { Digest } from "../../core/model/ids.ts"
 import { errorText } from "../../lib/error-text.ts"
-import type { ImageSpec, RegistryCopy, RegistryLogin, TrialImage } from "../../ports/containers.ts"
+import type { ImageSpec, RegistryCopy, RegistryLogin } from "../../ports/containers.ts"
 import { BuildLine, digestOf, InspectedImage, isImageReference, ListedImages, read } from "./api-schemas.ts"
 import { pullBaseImages } from "./base-images.ts"
 import { buildImage } from "./build.ts"
+import { BuildCache } from "./build-cache.ts"
 import { EngineApi } from "./engine-api.ts"
 import { pullImage, pushImage } from "./registry.ts"
 import { EngineRefused, open } from "./wire.ts"
@@ -17,10 +18,12 @@ export class DockerImages {
   protected readonly owner: string
   /** Images that have another digest on this engine. */
   readonly #engineNames = new Map<Digest, Digest>()
+  readonly #cache: BuildCache
 
-  constructor(socket: string, owner: string) {
+  constructor(socket: string, owner: string, cacheFile?: string) {
     this.api = new EngineApi(socket)
     this.owner = owner
+    this.#cache = new BuildCache(this.api, cacheFile)
   }
 
   async image(digest: Digest, signal: AbortSignal) {
@@ -41,18 +44,25 @@ export class DockerImages {
     }
   }
 
-  async build(spec: ImageSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Digest> {
-    const digest = await buildImage(this.api.socket, spec, log, signal)
-    await this.#name(digest, signal)
-    if (spec.trial) await this.#replaceTrialImage(spec.trial, digest, signal)
-    return digest
+  build(spec: ImageSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Digest> {
+    return this.#cache.during(
+      spec.cache ?? { name: "unnamed" },
+      log,
+      signal,
+      async (observed, limit, onBuildKit) => {
+        const digest = await buildImage(this.api.socket, { ...spec, onBuildKit }, observed, limit)
+        await this.#name(digest, signal)
+        return digest
+      },
+    )
   }
 
-  async #replaceTrialImage({ name, isKept }: TrialImage, digest: Digest, signal: AbortSignal): Promise<void> {
-    const query = { repo: trialRepository, tag: name }
-    if (await this.meaning(`${query.repo}:${name}`, signal))
-      await this.api.send({ method: "DELETE", path: `/images/${query.repo}:${name}`, signal }, [404, 409])
-    if (isKept) await this.api.send({ method: "POST", path: `/images/${digest}/tag`, query, signal })
+  forgetCache(app: string, signal: AbortSignal): Promise<void> {
+    return this.#cache.forget(app, signal)
+  }
+
+  makeRoom(signal: AbortSignal): Promise<string | undefined> {
+    return this.#cache.makeRoom(signal)
   }
 
   async adopt(
@@ -227,9 +237,6 @@ export class DockerImages {
     return this.api.find(InspectedImage, { method: "GET", path: `/images/${reference}/json`, signal })
   }
 }
-
-/** It is named like those of releases, which no other application's build may read. */
-const trialRepository = "localhost/immunity-000000000000-trial"
 
 /** A tag has at most 128 characters. */
 const nameOfOther = (digest: Digest, called: Digest): string =>

@@ -50,6 +50,8 @@ export type DockerEngineParts = {
   readonly configurations?: string | undefined
   /** The folder of data that outlives containers; absent: containers get none. */
   readonly data?: string | undefined
+  /** The file that lists this agent's part of BuildKit's cache; absent: that cache is never removed. */
+  readonly cacheFile?: string | undefined
   /** Starts a container whose network a new one shares; absent: ports are published. */
   readonly networkOf?: ((spec: ContainerSpec) => Promise<SharedNetwork>) | undefined
 }
@@ -80,8 +82,16 @@ class DockerEngine extends DockerImages implements Containers {
   readonly #fileChanges = new Map<string, PacedCheck<Static<typeof Changes>>>()
   readonly #fileAccess = new SerialQueue()
 
-  constructor({ socket, owner, host = "127.0.0.1", configurations, data, networkOf }: DockerEngineParts) {
-    super(socket, owner)
+  constructor({
+    socket,
+    owner,
+    host = "127.0.0.1",
+    configurations,
+    data,
+    networkOf,
+    cacheFile,
+  }: DockerEngineParts) {
+    super(socket, owner, cacheFile)
     this.#host = host
     this.#networkOf = networkOf
     this.#roots = {

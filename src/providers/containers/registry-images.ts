@@ -61,6 +61,8 @@ export function registryImages({ dir }: { readonly dir: string }): Images {
         () => false,
       )
     },
+    forgetCache: async () => undefined,
+    makeRoom: async () => undefined,
     meaning: async () => undefined,
     build: withoutEngine,
     adopt: withoutEngine,

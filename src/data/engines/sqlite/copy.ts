@@ -15,8 +15,8 @@ import { basename } from "node:path"
 import { backup, DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { quoted } from "../../../core/model/sql-names.ts"
+import { pauseAfter } from "../../../lib/disk.ts"
 import { openExactly } from "../../data-files.ts"
-import { pauseAfter } from "../../disk.ts"
 import { type Extent, smallTableBytes, withReferrers } from "../database.ts"
 
 const stepBytes = 4 * 1024 ** 2

@@ -14,10 +14,10 @@ import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promise
 import { basename, dirname, extname, join } from "node:path"
 import type { Bridge } from "../../../core/model/bridge.ts"
 import { sumOf } from "../../../core/model/counts.ts"
+import { requireRoom } from "../../../lib/disk.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
 import { dataFoldersIn, openExactly, realPathIn, restoredName } from "../../data-files.ts"
-import { requireRoom } from "../../disk.ts"
 import { outputOf, startTool } from "../../tool.ts"
 import {
   type Activity,

@@ -101,7 +101,7 @@ export class Builds {
     let spec = previous?.spec
     const recording: Builder = {
       build(request, ...rest) {
-        spec = { ...request, trial: keepsImages ? { name: app, isKept: true } : undefined }
+        spec = { ...request, cache: { name: app, keepsImage: keepsImages } }
         return builder.build({ ...spec, onStep }, ...rest)
       },
     }

@@ -1,0 +1,134 @@
+import { statfsSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { afterAll, describe, expect, it, vi } from "vitest"
+import { realEngine } from "../../../test/support/engine.ts"
+import { machineMemory, megabyte } from "../../lib/free-memory.ts"
+import { testFolder } from "../../testing/folders.ts"
+import { slowMinute } from "../../testing/wait.ts"
+import { buildImage } from "./build.ts"
+import { dockerEngine } from "./docker.ts"
+
+vi.setConfig({ testTimeout: 5 * slowMinute })
+vi.mock("node:fs", async (original) => {
+  const fs = await original<typeof import("node:fs")>()
+  return { ...fs, statfsSync: vi.fn(fs.statfsSync) }
+})
+vi.mock("../../lib/free-memory.ts", { spy: true })
+
+const engines = []
+for (const kind of ["podman", "docker"]) {
+  vi.stubEnv("IMMUNITY_OWN_ENGINE", kind)
+  const engine = await realEngine(undefined, ["/usr/bin/sh"])
+  afterAll(() => engine?.close())
+  engines.push({ builder: kind, engine, mount: "" })
+  if (kind === "docker")
+    engines.push({ builder: "BuildKit", engine, mount: "--mount=type=tmpfs,target=/scratch" })
+}
+
+const soon = () => AbortSignal.timeout(3 * slowMinute)
+
+function withFreeSpace(megabytes: number) {
+  const mock = vi
+    .mocked(statfsSync)
+    .mockReturnValue({ ...statfsSync("/"), bsize: megabyte, bavail: megabytes })
+  return { [Symbol.dispose]: () => mock.mockReset() }
+}
+
+for (const { builder, engine, mount } of engines)
+  describe(`the cache of ${builder}`, () => {
+    if (!engine) return void it.skip("needs the engine")
+    const cacheFile = join(engine.folder(), "cache.json")
+    const images = dockerEngine({ socket: engine.socket, owner: "123456123456", cacheFile })
+    engine.command("tag", engine.base, "localhost/base")
+
+    function contextOf(lock: string, page: string, lastStep = ":") {
+      const context = testFolder()
+      const Dockerfile = `FROM localhost/base AS packages
+COPY lock /app/
+RUN ${mount} node -e "fs.writeFileSync('/app/packages', Math.random() + ''); console.log('instal' + 'ling')"
+FROM localhost/base AS build
+COPY --from=packages /app/packages /app/
+COPY page /app/
+RUN ${lastStep}
+FROM localhost/base
+COPY --from=build /app/page /app/packages /app/\n`
+      for (const [name, text] of Object.entries({ Dockerfile, lock, page }))
+        writeFileSync(join(context, name), text)
+      return context
+    }
+    /** Builds an image, removes it as an old release would be, and returns the output. */
+    async function release(name: string, ...files: Parameters<typeof contextOf>) {
+      let output = ""
+      const spec = {
+        context: contextOf(...files),
+        commit: "a".repeat(40),
+        network: "none",
+        cache: { name },
+      } as const
+      const image = await images.build(spec, (chunk) => (output += Buffer.from(chunk)), soon())
+      await images.removeImage(image, soon())
+      return output
+    }
+    const entries = async () => {
+      const usage = builder === "podman" ? {} : await engine.call("GET", "/system/df")
+      const { BuildCache } = usage as { BuildCache?: { ID: string }[] }
+      const ids = engine.command("images", "--all", "--quiet", "--no-trunc").trim().split("\n")
+      return [...new Set(ids), ...(BuildCache ?? []).map(({ ID }) => ID)].sort()
+    }
+
+    it("levels off, also with failed builds, and still saves the installation of packages", async () => {
+      const counts = []
+      for (let round = 1; round <= 5; round++) {
+        const output = await release("shop.web", "1", `page ${round}`)
+        expect(output.includes("installing"), output).toBe(round === 1)
+        await expect(release("shop.web", "1", `broken ${round}`, "exit 1")).rejects.toThrow()
+        counts.push((await entries()).length)
+      }
+      expect(counts[4]).toBeLessThanOrEqual(Number(counts[2]))
+    })
+
+    it("is removed with its application, and that of others stays", async () => {
+      await images.forgetCache("shop", soon())
+      await buildImage(
+        engine.socket,
+        { context: contextOf("of the owner", "page"), commit: undefined, network: "none" },
+        () => undefined,
+        soon(),
+      )
+      await release("shop-api", "other", "page")
+      const before = await entries()
+
+      await release("shop.web", "2", "page")
+      await expect(release("shop.web", "3", "page", "exit 1")).rejects.toThrow()
+      await images.forgetCache("shop", soon())
+
+      expect(await entries()).toEqual(before)
+    })
+
+    it("is given up first when the disk is short of space, and then builds are refused", async () => {
+      await release("shop.web", "4", "page")
+      expect(await images.makeRoom(soon())).toBeUndefined()
+      {
+        using _ = withFreeSpace(1_500)
+        const output = await release("shop.web", "4", "page")
+        expect(output).toMatch(
+          /the build cache was removed, because the disk of .* had only 1,500 MB free.*installing/s,
+        )
+      }
+      using _ = withFreeSpace(400)
+      await expect(release("shop.web", "4", "page")).rejects.toThrow(/has only 400 MB free.*free some space/)
+      expect(engine.command("images")).not.toContain("-cache")
+    })
+
+    it("limits the memory of a step, and names that as the cause", async () => {
+      vi.mocked(machineMemory).mockReturnValueOnce({
+        total: 2_048 * megabyte,
+        free: 400 * megabyte,
+        freeSwap: 0,
+      })
+      const step = `${mount} node -e "setTimeout(() => Buffer.alloc(600e6, 1), 1000)"`
+      await expect(release("shop.web", "4", "page", step)).rejects.toThrow(
+        "needs more than the 272 MB of memory",
+      )
+    })
+  })

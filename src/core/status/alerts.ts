@@ -22,6 +22,8 @@ const delays = {
 } satisfies Record<string, Duration>
 
 const outage = "outage"
+/** An experiment and its result are one subject, so that the result is not sent again as the end of the experiment. */
+const suspicion = "suspicion"
 
 /** `since`: from when a subject's state counts. `goneAt`: when it disappeared, if it has. */
 type Presence = { readonly since: Instant; readonly goneAt?: Instant }
@@ -102,11 +104,12 @@ const isSymptom = ({ announcement }: State): boolean =>
 
 function subjectOf({ announcement, explains, name }: State): string {
   if (announcement === "outage" || announcement === "total-outage") return outage
-  if (explains) return "kind" in explains ? explains.kind : `suspicion: ${name}`
+  if (explains) return "kind" in explains ? explains.kind : suspicion
   return (typeof announcement === "object" ? announcement.subject : undefined) ?? name
 }
 
 function isDue({ announcement, name }: State, alert: Alert | undefined, age: Duration): boolean {
+  if (alert?.subject === suspicion) return alert.state !== name
   if (announcement !== "total-outage") return !alert && age >= delays.raise
   return alert ? alert.state !== name && age >= delays.escalate : age >= delays.raiseTotalOutage
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest"
+import { type Presences, reviewAlerts } from "../../core/status/alerts.ts"
 import { regionOf } from "../../testing/core-world.ts"
 import {
   experimentsOf,
@@ -130,6 +131,24 @@ describe("an external problem after the rollout", () => {
     service.run(6 * minute)
     expect(service.weightOf("b2")).toBe(100)
     expect(statusText(service)).toMatch(/was inconclusive\. To roll it back now, run: immunity rollback/)
+  })
+
+  it("raises one alert with the result of an inconclusive comparison, and no second one for its end", () => {
+    const service = failIn(afterRollout())
+    const { world } = service
+    const sent: string[] = []
+    let presences: Presences = new Map()
+    const review = (): boolean => {
+      const found = reviewAlerts({ app: world.state, conditions: [], at: world.now }, presences)
+      presences = found.presences
+      world.dispatch({ type: "status-changed", changes: found.changes }, "immunity")
+      sent.push(...found.changes.map(({ event }) => `${event.type} ${event.alert.state}`))
+      return false
+    }
+    service.run(10 * minute, () => service.weightOf("a1") > 0)
+    service.requestsPerSecond = 0
+    service.run(8 * minute, review)
+    expect(sent).toEqual(["alert-raised Investigating", "alert-raised Degraded"])
   })
 
   it("causes no experiment if it is a hiccup", () => {

@@ -1,4 +1,4 @@
-import { type Condition, labelOf, ofKind } from "../core/conditions/condition.ts"
+import { type Condition, isProblem, labelOf, ofKind } from "../core/conditions/condition.ts"
 import { runningAnalysis } from "../core/external/analyses.ts"
 import { rollbackCalls } from "../core/external/rollback.ts"
 import { backupServer } from "../core/model/backups.ts"
@@ -124,6 +124,10 @@ export class ApplicationLoop implements Holding {
       conditions: () => shared.conditions(app),
       hasBackup: () => Object.hasOwn(this.cluster.servers.get(backupServer)?.backups?.saved ?? {}, app),
       fenced: () => shared.leases.lost(app),
+      blockedJobs: () =>
+        ofKind(this.conditions.all, "job-blocked")
+          .filter(isProblem)
+          .map(({ job }) => job),
       capacity: () => capacityIn(this.cluster, this.#refusedForCapacity, this.conditions.all),
     }
     this.ledger = new Ledger(app, parts, shared.budget, callbacks, shared.stateCache)

@@ -82,7 +82,7 @@ it("reports why the newest commit's files cannot be fetched", () => {
   expect(summary(world, [problem])).toMatchObject({
     sentence:
       "Build blocked: a100000 is live in production, but the newest commit cannot be built yet: logo.png is kept in Git LFS and cannot be fetched.",
-    todo: "Running instances are unaffected. Fix this problem, and the build starts automatically.",
+    todo: "Running instances are unaffected. Fix this problem, and the build starts automatically. A newer commit takes its place.",
   })
 })
 

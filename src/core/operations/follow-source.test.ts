@@ -333,3 +333,13 @@ describe("required checks", () => {
     expect(change(world, { checks: ["immunity/papi-api/prod"] }).refused).toBeUndefined()
   })
 })
+
+it("a newer commit takes the place of a build that cannot start, but not of one that runs", () => {
+  const world = live()
+  const states = () => world.state.commits.slice(1).map(({ state }) => state.name)
+  for (const id of ["b2", "c3"]) world.push(id, policy)
+  expect(states()).toEqual(["building", "waiting"])
+  world.limits = { blockedJobs: [`papi-build-${idOf("b2").slice(0, 12)}-1`] }
+  world.dispatch({ type: "tick" }, "immunity")
+  expect(states()).toEqual(["superseded", "building"])
+})

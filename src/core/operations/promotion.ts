@@ -41,6 +41,17 @@ export function chooseCommit(draft: Draft): void {
       "a newer commit was waiting",
     )
   }
+  // A build that cannot even start must not keep out the commit that corrects it.
+  const { commits } = draft.state
+  for (const { id, state } of commits.slice(
+    0,
+    commits.findIndex((one) => one.id === newest.id),
+  ))
+    if (state.name === "building" && !state.bisects && draft.limits.blockedJobs?.includes(state.job))
+      draft.conclude(
+        { type: "commit-superseded", commit: id, supersededBy: newest.id },
+        "its build could not start, and a newer commit was waiting",
+      )
   if (draft.state.commits.some((commit) => commit.state.name === "building")) return
   if (
     newest.state.name === "waiting" &&

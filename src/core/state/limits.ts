@@ -1,4 +1,5 @@
 import type { ObservedCapacity } from "../model/capacity.ts"
+import type { JobId } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 
 /** Present limits from outside the application, as sentences; an absent one does not apply. */
@@ -17,6 +18,8 @@ export type Limits = {
   readonly hasBackup?: (() => boolean) | undefined
   /** Local time in a time zone; the core has no calendar of its own. */
   readonly local?: ((at: Instant, zone: string) => LocalTime) | undefined
+  /** The jobs that no server could be asked to start. */
+  readonly blockedJobs?: readonly JobId[] | undefined
   /** The servers' last reports of their free capacity. */
   readonly capacity?: ObservedCapacity | undefined
 }

@@ -55,7 +55,7 @@ export function buildBlocked({ app, conditions }: Situation): Description | unde
   return (
     cause && {
       sentence: `Build blocked: ${inProduction(app)}, but the newest commit cannot be built yet: ${clause(cause.message)}.`,
-      action: `${unaffected} Fix this problem, and the build starts automatically.`,
+      action: `${unaffected} Fix this problem, and the build starts automatically. A newer commit takes its place.`,
       explains: cause,
     }
   )

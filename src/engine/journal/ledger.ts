@@ -38,6 +38,7 @@ type LedgerCallbacks = {
   readonly fenced: () => void
   /** The servers' last reports of their free capacity. */
   readonly capacity?: () => ObservedCapacity
+  readonly blockedJobs?: () => readonly string[]
   readonly hasBackup?: () => boolean
   /** For the status that notifications include. */
   readonly conditions?: () => readonly Condition[]
@@ -155,6 +156,7 @@ export class Ledger {
         local: localTime,
         hasBackup: this.#callbacks.hasBackup,
         capacity: this.#callbacks.capacity?.(),
+        blockedJobs: this.#callbacks.blockedJobs?.(),
       })
       if ("refused" in decided) {
         // A retry after a lost response may be rejected because the first attempt took effect.

@@ -239,6 +239,7 @@ regions:
           ),
         )
       await expect.poll(states, wait).toEqual(new Set(["stopped"]))
+      if (isContainer) expect(engine?.command("ps", "--all")).not.toContain("papi.production.db")
       await immunity(...deletion)
       expect(["db", "cache"].map((name) => existsSync(join(home(name), "storage")))).toEqual([false, true])
     })

@@ -15,6 +15,7 @@ import { SerialQueue } from "../../lib/serial-queue.ts"
 import { type Comparison, compareWithWanted } from "./compose/comparison.ts"
 import { withSpec } from "./compose/prepare.ts"
 import { Concerns } from "./concerns.ts"
+import { removeStoppedContainer } from "./container-runtime.ts"
 import { containersOf, networkOf } from "./containers.ts"
 import { deleteFolder } from "./delete-folder.ts"
 import { saveLayer } from "./layer.ts"
@@ -179,7 +180,11 @@ export class ServiceSupervisor {
   async #step(signal: AbortSignal): Promise<Health> {
     const { state } = this.#service.record.spec
     if (state === "running") return this.#keepRunning(await this.#prepareStorage(signal), signal)
-    if (this.#health?.state !== "stopped") await this.stopServer()
+    if (this.#health?.state !== "stopped") {
+      await this.stopServer()
+      const stored = await storedService(this.#service)
+      if (stored) await removeStoppedContainer(stored, signal).catch(unlessEngineIsGone(stored))
+    }
     if (state === "deleted") {
       await deleteStorage(this.#service)
       await deleteFolder(this.#service, this.#service.home)

@@ -23,6 +23,7 @@ export const benchmarks: Menu = {
     "A release of a Compose product on 2 GB, and its latency beside plain Compose",
     "tests",
   ),
+  ...folder("small-server", "Disk use, memory and idle CPU time of a server with 2 GB", "tests"),
   ...folder("backup", "The time and the load of a backup, and the time to recover a server", "tests"),
   ...folder("router", "The router's throughput, beside HAProxy, nginx and Caddy"),
   ...folder("scale", "A control plane with thousands of applications", "incidents"),

@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { removeCgroup } from "../support/cgroups.ts"
 
 const own = /^\d+:memory:(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1]
 const parent = own === undefined ? undefined : join("/sys/fs/cgroup/memory", own)
@@ -44,6 +45,6 @@ export class MemoryCgroup implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    rmdirSync(this.#dir)
+    removeCgroup(this.#dir)
   }
 }

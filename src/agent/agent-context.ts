@@ -5,6 +5,7 @@ import type { Compute } from "../ports/compute.ts"
 import type { Router } from "../ports/router.ts"
 import type { Services } from "../ports/services.ts"
 import type { AgentState } from "./agent-state.ts"
+import type { LostArtifacts } from "./artifacts/lost-artifacts.ts"
 import type { ChangeSignal } from "./change-signal.ts"
 import type { Fencing } from "./fencing.ts"
 import type { InstanceSecrets } from "./instances/instance-secrets.ts"
@@ -39,6 +40,7 @@ export type AgentContext = AgentParts & {
   readonly governor: LoadGovernor
   readonly secrets: InstanceSecrets
   readonly jobs: Jobs
+  readonly lostArtifacts: LostArtifacts
   readonly tasks: Tasks
   readonly backups: Backups | undefined
   readonly protectionChecks: ProtectionChecks

@@ -119,9 +119,12 @@ export class AgentState {
     return this.#state.owners[digest] ?? []
   }
 
+  get artifacts(): readonly Digest[] {
+    return Object.keys(this.#state.owners) as readonly Digest[]
+  }
+
   ownedBy(app: AppName): readonly Digest[] {
-    const all = Object.keys(this.#state.owners) as readonly Digest[]
-    return all.filter((digest) => this.owners(digest).includes(app))
+    return this.artifacts.filter((digest) => this.owners(digest).includes(app))
   }
 
   async addOwner(app: AppName, digests: readonly Digest[]): Promise<void> {

@@ -6,6 +6,7 @@ import type { AgentContext, AgentParts } from "./agent-context.ts"
 import { AgentState } from "./agent-state.ts"
 import { artifactCommands } from "./artifacts/artifact-commands.ts"
 import { keepRoom } from "./artifacts/keep-room.ts"
+import { LostArtifacts } from "./artifacts/lost-artifacts.ts"
 import { learnOwners } from "./artifacts/prune.ts"
 import { ChangeSignal } from "./change-signal.ts"
 import { Explanations } from "./diagnosis/explanations.ts"
@@ -20,7 +21,7 @@ import { ManagedGroups } from "./instances/managed-groups.ts"
 import { withServices } from "./instances/with-services.ts"
 import type { RunningRegion } from "./jobs/data-jobs.ts"
 import { jobCommands } from "./jobs/job-commands.ts"
-import { Jobs } from "./jobs/jobs.ts"
+import { type JobParts, Jobs } from "./jobs/jobs.ts"
 import { ProtectionChecks } from "./jobs/protection-checks.ts"
 import { RegionMoves } from "./jobs/region-moves.ts"
 import { LoadGovernor } from "./load-governor.ts"
@@ -72,9 +73,21 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     const running = await compute.list(AbortSignal.timeout(5_000)).catch(() => [])
     return Math.max(0, ...running.map(({ id, memory = 0 }) => (state.spec(id)?.app === app ? memory : 0)))
   }
+  const lostArtifacts = new LostArtifacts(state, parts.transfer)
+  const recoverArtifact: JobParts["recoverArtifact"] = async (digest, signal) =>
+    (await parts.transfer?.has(digest)) || ((await context.backups?.restoreRelease(digest, signal)) ?? false)
   const jobs = await Jobs.open(
-    { ...parts, runningRegions, instanceMemory, hasArtifacts: (app) => state.ownedBy(app).length > 0 },
-    (app, digest) => state.addOwner(app, [digest]),
+    {
+      ...parts,
+      runningRegions,
+      instanceMemory,
+      recoverArtifact,
+      hasArtifacts: (app) => state.ownedBy(app).length > 0,
+    },
+    (app, digest) => {
+      lostArtifacts.found(digest)
+      return state.addOwner(app, [digest])
+    },
     changed,
   )
   await learnOwners(state, jobs, parts.transfer)
@@ -113,6 +126,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     governor: new LoadGovernor(clock),
     secrets,
     jobs,
+    lostArtifacts,
     tasks,
     protectionChecks: new ProtectionChecks({
       check: (app, check, signal) => jobs.checkProtection(app, check, signal),
@@ -156,6 +170,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     },
     async close() {
       monitor.close()
+      lostArtifacts.close()
       roomKeeping[Symbol.dispose]()
       context.backups?.close()
       groups?.close()

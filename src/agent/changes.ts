@@ -43,6 +43,7 @@ function essence({
   services = [],
   dataFolders = [],
   unkeptFiles = [],
+  lostArtifacts = [],
   interventions = [],
   jobs,
   backups,
@@ -65,7 +66,8 @@ function essence({
     lacksConnections,
   } of instances)
     add(app, [id, state, address, exit, differences, warnings, crashes, leaving, lacksConnections])
-  for (const one of [...groups, ...services, ...dataFolders, ...unkeptFiles]) add(one.app, one)
+  for (const one of [...groups, ...services, ...dataFolders, ...unkeptFiles, ...lostArtifacts])
+    add(one.app, one)
   for (const { app, cause, count } of interventions) add(app, [cause, count])
   for (const { app, id, state, outcome, queued } of jobs) add(app, [id, state, outcome, queued])
   for (const [app, { epoch, routes, unserved }] of Object.entries(router?.apps ?? {}))

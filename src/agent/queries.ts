@@ -99,6 +99,7 @@ async function observe(
   ])
   const instances = [...(await monitor.describe(running)), ...(managed?.instances ?? [])]
   const unkeptFiles = compute.unkeptFiles?.() ?? []
+  const lostArtifacts = context.lostArtifacts.list()
   const interventions = monitor.interventions(running)
   const disk = statfsSync(context.dir)
   return {
@@ -110,6 +111,7 @@ async function observe(
     ...(appsWithData.length > 0 && { appsWithData }),
     ...(dataFolders.length + appsWithData.length > 0 && { dataFolders }),
     ...(unkeptFiles.length > 0 && { unkeptFiles }),
+    ...(lostArtifacts.length > 0 && { lostArtifacts }),
     ...(interventions.length > 0 && { interventions }),
     jobs: allJobs(context),
     ...routing,

@@ -41,6 +41,7 @@ const facts: ReadonlySet<string> = new Set<Fact["type"]>([
   "checks-reported",
   "job-ended",
   "data-folders-seen",
+  "lost-artifacts-seen",
   "observed",
   "evaluated",
   "assessed",

@@ -8,6 +8,7 @@ import { evolveExploration } from "./evolve/evolve-exploration.ts"
 import { evolveExternal } from "./evolve/evolve-external.ts"
 import { evolveGroups } from "./evolve/evolve-groups.ts"
 import { evolveHooks } from "./evolve/evolve-hooks.ts"
+import { evolveLostArtifacts, withoutFailedRecovery } from "./evolve/evolve-lost-artifacts.ts"
 import { evolveMigrationStep } from "./evolve/evolve-migration-steps.ts"
 import { evolveMigrationTrial, evolveSnapshotRestore } from "./evolve/evolve-migration-trial.ts"
 import { openedBy, previewProtected, protectedBy, withPasswordsKept } from "./evolve/evolve-passwords.ts"
@@ -71,6 +72,11 @@ function happened(app: Application, recorded: Recorded): Application {
     case "analysis-ended":
     case "analysis-rollback":
       return evolveExternal(app, event, recorded)
+    case "lost-artifacts-reported":
+    case "artifact-recovery-started":
+    case "artifact-recovered":
+    case "artifact-recovery-failed":
+      return evolveLostArtifacts(app, event)
     case "data-folders-reported":
     case "declarations-compared":
     case "data-left-behind":
@@ -246,7 +252,10 @@ function happened(app: Application, recorded: Recorded): Application {
       return selected(app, event)
     case "restore-requested":
       return inRegion(
-        event.automaticFor === undefined ? app : rollbackCounted(app, at),
+        withoutFailedRecovery(
+          event.automaticFor === undefined ? app : rollbackCounted(app, at),
+          event.restore?.release,
+        ),
         event.region,
         (region) => ({
           ...region,

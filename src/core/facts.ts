@@ -22,6 +22,7 @@ import { branchRewritten, checksReported, commitSeen, sourceRead } from "./opera
 import { endMoveJob, observeRegionMove } from "./operations/move-region.ts"
 import { followPassword } from "./operations/preview.ts"
 import { objectionToRebuilt } from "./operations/rebuild.ts"
+import { endRecovery, recordLostArtifacts } from "./operations/recover-artifacts.ts"
 import { awaitWriters, endSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
 import { mayRunSchedule } from "./operations/scheduled-commands.ts"
@@ -64,6 +65,8 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       return jobEnded(draft, fact)
     case "data-folders-seen":
       return recordDataFolders(draft, fact)
+    case "lost-artifacts-seen":
+      return recordLostArtifacts(draft, fact)
     case "observed":
       detectStaleJournal(draft, fact)
       if (draft.state.ahead) return undefined
@@ -137,6 +140,7 @@ export function awaitedJobs(app: Application): ReadonlySet<JobId> {
   for (const { job, answer } of app.hooks ?? []) if (!answer) awaited.add(job)
   for (const { job, passed } of app.drill?.tests ?? []) if (passed === undefined) awaited.add(job)
   for (const { job } of activeRuns(app)) awaited.add(job)
+  if (app.lostArtifacts?.recovery) awaited.add(app.lostArtifacts.recovery.job)
   for (const { id } of queuedChecks.flatMap(({ jobs }) => jobs(app))) awaited.add(id)
   for (const { id } of restoreJobs(app)) awaited.add(id)
   return awaited
@@ -179,6 +183,7 @@ function jobEnded(draft: Draft, fact: Extract<Fact, { type: "job-ended" }>): und
   }
   endReleaseCommand(draft, fact.job, outcome)
   endRun(draft, fact)
+  endRecovery(draft, fact.job, outcome)
   for (const { endJob } of queuedChecks) endJob(draft, fact.job, outcome)
   endSnapshotRestore(draft, fact.job, outcome)
   endSwitchJob(draft, fact.job, outcome)

@@ -17,6 +17,7 @@ import {
 import { awaitsRegionMove, followRegionMove } from "./operations/move-region.ts"
 import { endPreview } from "./operations/preview.ts"
 import { chooseCommit, queueRollouts } from "./operations/promotion.ts"
+import { recoverArtifacts } from "./operations/recover-artifacts.ts"
 import { finishRemoval } from "./operations/remove.ts"
 import { beginRestore, restoreWhileStopped } from "./operations/restore.ts"
 import { followSnapshotRestore } from "./operations/restore-snapshot.ts"
@@ -89,6 +90,7 @@ export function settle(draft: Draft): void {
     followSnapshotRestore(draft)
     followDataSwitch(draft)
     followRegionMove(draft)
+    recoverArtifacts(draft)
     retireUnstartedServices(draft)
     hooksAfter(draft)
     bisect(draft)

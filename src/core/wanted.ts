@@ -4,16 +4,15 @@ import { drainOf, graceOf } from "./instances/drain.ts"
 import { groupEffects } from "./instances/group-effects.ts"
 import { instanceSpec, runPolicyOf } from "./instances/instance-spec.ts"
 import { isLeft } from "./instances/servers.ts"
-import { layoutOf } from "./model/build-root.ts"
-import { originOf } from "./model/origin.ts"
 import type { RunPolicy } from "./model/policy.ts"
 import type { Instant } from "./model/time.ts"
 import { regionMoveEffects } from "./operations/move-region.ts"
+import { recoveryEffects } from "./operations/recover-artifacts.ts"
 import { snapshotRestoreEffects } from "./operations/restore-snapshot.ts"
 import { runEffects } from "./operations/runs.ts"
 import { serviceEffects } from "./operations/services.ts"
 import { dataSwitchEffects } from "./operations/switch-data.ts"
-import { buildVariables } from "./releases/job-variables.ts"
+import { buildJob } from "./releases/build-job.ts"
 import { queuedChecks } from "./rollout/queued-checks.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
 import type { Application, Instance, Region } from "./state/application.ts"
@@ -40,6 +39,7 @@ const effectsOf = (app: Application): readonly Effect[] => (app.ahead ? [] : eff
 
 const effectsOfAll = (app: Application): readonly Effect[] => [
   ...builds(app),
+  ...recoveryEffects(app),
   ...serviceEffects(app),
   ...placesOf(app).flatMap((region) =>
     Object.values(region.instances).flatMap((instance) => instanceEffects(app, instance, region)),
@@ -68,31 +68,13 @@ const builds = (app: Application): readonly Effect[] =>
     const { image, job, policy } = commit.state
     const servers = policy.regions[0]?.servers ?? []
     const server = servers.find((known) => !isLeft(app, known)) ?? servers[0] ?? "local"
-    const { command, output, timeout, dockerfile, target, images } = policy.build
-    // Policies from earlier versions have no network setting for builds.
-    const network = policy.build.network ?? "none"
-    const origin = originOf(app.source.url, commit.at)
-    const given = image === undefined ? {} : { image }
-    const folder = layoutOf(app.source.folder, policy.build.root)?.folder
-    const buildSpec = {
-      kind: "build",
-      id: job,
-      server,
-      timeout,
-      commit: commit.id,
-      origin,
-      ...given,
-      ...(folder && { folder }),
+    const particulars = {
+      ...{ id: job, server, commit: commit.id },
+      ...(image === undefined ? {} : { image }),
       ...(isHotfix(app, commit.id) && { hotfix: true }),
       ...(commit.state.rebuilds !== undefined && { fresh: true }),
-      ...(app.rebuild && { cacheSince: app.rebuild.job }),
-      ...(dockerfile === undefined ? {} : { dockerfile }),
-      ...(target === undefined ? {} : { target }),
-      ...(images && { images }),
-    } as const
-    const site = policy.build.static === undefined ? {} : { static: policy.build.static }
-    const variables = buildVariables(policy.build, app.configuration)
-    return [{ kind: "run-job", job: { ...buildSpec, command, output, network, ...site, ...variables } }]
+    }
+    return [{ kind: "run-job", job: buildJob(app, policy, particulars) }]
   })
 
 function instanceEffects(app: Application, instance: Instance, place: Region): readonly Effect[] {

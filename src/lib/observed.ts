@@ -12,6 +12,7 @@ export function about(apps: ReadonlySet<AppName>, seen: Observed): Observed {
     ...(seen.services && { services: seen.services.filter(({ app }) => apps.has(app)) }),
     ...(seen.appsWithData && { appsWithData: seen.appsWithData.filter((app) => apps.has(app)) }),
     ...(seen.dataFolders && { dataFolders: seen.dataFolders.filter(({ app }) => apps.has(app)) }),
+    ...(seen.lostArtifacts && { lostArtifacts: seen.lostArtifacts.filter(({ app }) => apps.has(app)) }),
     ...(seen.unkeptFiles && { unkeptFiles: seen.unkeptFiles.filter(({ app }) => apps.has(app)) }),
     ...(seen.interventions && { interventions: seen.interventions.filter(({ app }) => apps.has(app)) }),
     jobs: seen.jobs.filter(({ app }) => apps.has(app)),

@@ -61,6 +61,8 @@ export type AgentService = ServiceFacts & { readonly app: AppName }
 
 export type AgentFolder = FolderFacts & { readonly app: AppName }
 
+export type LostArtifact = { readonly app: AppName; readonly digest: Digest }
+
 export type AgentJob = {
   readonly id: JobId
   readonly app: AppName
@@ -100,6 +102,8 @@ export type Observed = {
   readonly dataFolders?: readonly AgentFolder[] | undefined
   /** Absent if there are none. */
   readonly unkeptFiles?: readonly UnkeptFiles[] | undefined
+  /** Artifacts that it has built or received, and that somebody else has removed; absent if there are none. */
+  readonly lostArtifacts?: readonly LostArtifact[] | undefined
   /** Instances that it has killed recently, and refused writes of running ones; absent if there are none. */
   readonly interventions?: readonly InstanceIntervention[] | undefined
   /** Absent if it cannot run services. */

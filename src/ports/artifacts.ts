@@ -45,6 +45,10 @@ export class NotFetched extends Error {}
 /** Artifacts that can be copied between servers. */
 export interface ArtifactTransfer {
   has(digest: Digest): Promise<boolean>
+  /** Those whose images somebody else has removed, unless a registry has them. */
+  lost?(digests: readonly Digest[]): Promise<readonly Digest[]>
+  /** A number that changes when an artifact may have been lost; undefined if that is unknown. It costs nothing. */
+  removals?(): number | undefined
   /**
    * A tar of its files. `lean`: without parts that the other server can fetch from a registry, if there is
    * one. Throws when the digest is unknown.

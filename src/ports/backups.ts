@@ -1,5 +1,5 @@
 import type { BackupReport } from "../core/model/backups.ts"
-import type { AppName, JobId } from "../core/model/ids.ts"
+import type { AppName, Digest, JobId } from "../core/model/ids.ts"
 import type { AgentJob } from "./agent.ts"
 
 /** Takes and verifies a server's backups on their schedule, also while the control plane is down. */
@@ -9,5 +9,7 @@ export interface Backups {
   /** The verifications for drills. They are not stored, so the control plane repeats one after a restart. */
   readonly jobs: readonly AgentJob[]
   verify(app: AppName, job: JobId): void
+  /** Loads a release from the destination. False if that does not have it, or if there is none. */
+  restoreRelease(digest: Digest, signal: AbortSignal): Promise<boolean>
   close(): void
 }

@@ -256,6 +256,10 @@ export interface Containers {
     options: Pick<ImageSpec, "fresh" | "loginFor">,
     signal: AbortSignal,
   ): Promise<Digest>
+  /** Tells with a single request which images have our tag. One without it may still exist. */
+  tagged(signal: AbortSignal): Promise<(digest: Digest) => boolean>
+  /** A number that changes when any image is removed; undefined if the engine does not report that. */
+  imageRemovals(): number | undefined
   /** The image that a name in a Dockerfile means on this server now; undefined when there is none. */
   meaning(reference: string, signal: AbortSignal): Promise<Digest | undefined>
   /** An image with all its layers, as the engine's tar. Throws when the image is missing. */
@@ -298,6 +302,8 @@ export type Images = Pick<
   | "makeRoom"
   | "adopt"
   | "meaning"
+  | "tagged"
+  | "imageRemovals"
   | "save"
   | "load"
   | "push"

@@ -275,6 +275,7 @@ const Job = Type.Union([
     hotfix: Type.Optional(Type.Boolean()),
     fresh: Type.Optional(Type.Boolean()),
     cacheSince: Type.Optional(id),
+    recovers: Type.Optional(digest),
     ...jobVariables,
   }),
   Type.Object({

@@ -26,7 +26,7 @@ export function artifactCommands(
 }
 
 async function importArtifact(
-  { transfer, state }: AgentContext,
+  { transfer, state, lostArtifacts }: AgentContext,
   app: AppName,
   digest: Digest,
   tar: Readable,
@@ -42,6 +42,7 @@ async function importArtifact(
     if (error instanceof NotFetched) return { ...refused(error.message), code: "not-fetched" }
     throw error
   }
+  lostArtifacts.found(digest)
   await state.addOwner(app, [digest])
   return { kind: "done" }
 }

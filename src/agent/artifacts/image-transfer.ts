@@ -67,6 +67,17 @@ export function imageTransfer(parts: ImageTransferParts): ImageTransfer {
   return {
     has,
     addReceived,
+    removals: () => containers.imageRemovals(),
+    async lost(digests) {
+      const isTagged = await containers.tagged(AbortSignal.timeout(30_000))
+      const lost: Digest[] = []
+      for (const digest of digests) {
+        const origin = await provenances.of(digest)
+        if (origin && !origin.registry && !imagesOf(origin).every(isTagged) && !(await has(digest)))
+          lost.push(digest)
+      }
+      return lost
+    },
     async pack(digest, lean) {
       const reported = await provenances.of(digest)
       if (!reported)

@@ -19,9 +19,19 @@ export type MixedTransferParts = {
 export function mixedTransfer({ dir, folders, isImage, images }: MixedTransferParts): ArtifactTransfer {
   const ownerOf = async (digest: Digest): Promise<ArtifactTransfer> =>
     (await isImage(digest)) ? images() : folders
+  let opened: ImageTransfer | undefined
   let prepared: Promise<unknown> | undefined
   return {
     has: async (digest) => (await ownerOf(digest)).has(digest),
+    removals: () => opened?.removals?.(),
+    async lost(digests) {
+      const ofImages = (
+        await Promise.all(digests.map(async (one) => ((await isImage(one)) ? [one] : [])))
+      ).flat()
+      if (ofImages.length === 0) return []
+      opened = await images()
+      return (await opened.lost?.(ofImages)) ?? []
+    },
     pack: async (digest, lean) => (await ownerOf(digest)).pack(digest, lean),
     remove: async (digest, addedBefore) => (await ownerOf(digest)).remove(digest, addedBefore),
     async unpack(digest, tar) {

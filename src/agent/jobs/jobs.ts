@@ -62,6 +62,8 @@ export type JobParts = {
   /** Absent: that of this server. */
   readonly memory?: MemoryGauge | undefined
   readonly hasArtifacts?: (app: AppName) => boolean
+  /** Gets a lost artifact back without a build. False if no copy is known. */
+  readonly recoverArtifact?: (digest: Digest, signal: AbortSignal) => Promise<boolean>
   /** Absent where releases cannot run in a throwaway environment. */
   readonly explorer?: Explorer | undefined
   readonly dataJobRunner?: DataJobRunner | undefined
@@ -440,6 +442,8 @@ export class Jobs {
     log: LogFile,
     signal: AbortSignal,
   ): Promise<JobOutcome> {
+    if (spec.recovers && (await this.#recovers(spec.recovers, reporterOf(log), signal)))
+      return { kind: "built", digest: spec.recovers, bytes: 0 }
     const source = this.sources.forBuild(app, spec.commit)
     const { builder, dir, runtimes, hasArtifacts } = this.#parts
     const context = {
@@ -455,6 +459,16 @@ export class Jobs {
       priority: this.#priorityOf(spec),
     }
     return runBuild(app, spec, context, signal)
+  }
+
+  async #recovers(digest: Digest, report: (text: string) => void, signal: AbortSignal): Promise<boolean> {
+    report(`looking for the lost image ${digest} in the backup`)
+    const isBack = await this.#parts.recoverArtifact?.(digest, signal).catch((error: unknown) => {
+      signal.throwIfAborted()
+      report(`the backup could not be read: ${errorText(error)}`)
+    })
+    report(isBack ? "the image is back" : "no backup has provided it, so its commit is built again")
+    return isBack === true
   }
 
   async #end({ id, app, startedAt }: AgentJob, outcome: JobOutcome): Promise<void> {

@@ -9,6 +9,7 @@ import { usesOtherDatabase } from "../../core/releases/database-switch.ts"
 import type { Application, Region, Release } from "../../core/state/application.ts"
 import type { Event } from "../../core/state/events.ts"
 import type { Command } from "../../core/state/input.ts"
+import { serverWithout } from "../../core/state/lost-artifacts.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
 import { activeIn, displacedIn, productionRegions, servedIn, stableIn } from "../../core/state/places.ts"
 import { isSound } from "../../core/state/soundness.ts"
@@ -54,6 +55,7 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
       ...(target
         ? trafficMoves(destinations)
         : [`${names.join(", ")}: there is no previous release, so nothing serves until you deploy one`]),
+      ...artifactConsequences(app, destinations),
       ...(selected ? stillToRollOut(after, selected.release, destinations) : []),
       ...commits.map(({ commit, subject, change }) => `commit ${change}: ${commit} ${subject}`),
       keys.length === 0
@@ -111,6 +113,21 @@ const trafficMoves = (destinations: readonly Destination[]): readonly string[] =
     ([{ id, subject }, group]) =>
       `${group.map(({ region }) => region).join(", ")}: all traffic moves to ${shortCommit(id)} "${subject}", without a build or a canary`,
   )
+
+function artifactConsequences(app: Application, destinations: readonly Destination[]): readonly string[] {
+  const consequences = destinations.flatMap(({ region: name, release }) => {
+    const region = app.regions.find((one) => one.name === name)
+    const server = region && serverWithout(app, region, release)
+    const failure = app.lostArtifacts?.failures[release.digest]
+    const image = `the image of ${shortCommit(release.id)}`
+    if (server !== undefined)
+      return `CAREFUL: ${image} is no longer on server ${server}, so the rollback first waits for its download from the backup or its rebuild${failure ? `. The last attempt failed: ${failure.because}` : ""}`
+    return release.wasRecreated
+      ? `${image} was lost and built again, so its packages may be newer than those that ran`
+      : []
+  })
+  return [...new Set(consequences)]
+}
 
 /** A rollback has no gate, so a region may get the selected release only later. */
 function stillToRollOut(

@@ -124,6 +124,14 @@ export function titleOf(event: Event): string {
       return `Exploration started, beside ${shortCommit(event.baseline ?? "")}`
     case "exploration-ended":
       return event.result.kind === "explored" ? "Explored" : "Not explored"
+    case "lost-artifacts-reported":
+      return `Retained images that are missing on ${event.server}: ${event.digests.length}`
+    case "artifact-recovery-started":
+      return `Recovering the image of ${shortCommit(event.recovery.release)}`
+    case "artifact-recovered":
+      return `The image of ${shortCommit(event.release)} ${event.rebuilt ? "was built again" : "is back"}`
+    case "artifact-recovery-failed":
+      return `The image of ${shortCommit(event.release)} could not be recovered`
     case "data-folders-reported":
     case "declarations-compared":
     case "data-left-behind":

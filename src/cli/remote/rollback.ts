@@ -43,8 +43,11 @@ export async function followRestore(options: ActionOptions, app: string, limit: 
     view.regions.flatMap(({ name, restoring }) => (restoring ? [[name, restoring] as const] : [])),
   )
   const isOver = (): boolean => view.regions.every(({ name, restoring }) => !targets.has(name) || !restoring)
+  let reported = ""
   await until(limit, `the rollback of ${app}`, async () => {
     view = await read()
+    if (!options.json && !isOver() && view.sentence !== reported) line(view.sentence)
+    reported = view.sentence
     return isOver()
   })
   const failed = view.regions.filter(
@@ -52,8 +55,11 @@ export async function followRestore(options: ActionOptions, app: string, limit: 
       targets.has(name) && (serving?.commit !== targets.get(name) || last?.phase === "rollback-failed"),
   )
   print(options, view, () => {
-    for (const { name, active, last } of failed)
-      line(`${name} has not been rolled back: ${(active ?? last)?.sentence}`, "bad")
+    for (const { name, active, last } of failed) {
+      // Without a rollout of its target, the rollback has not begun.
+      const attempt = active ?? (last?.phase === "succeeded" ? undefined : last)
+      line(`${name} has not been rolled back${attempt ? `: ${attempt.sentence}` : "."}`, "bad")
+    }
     for (const { name, serving } of view.regions) if (serving) line(`${name} is serving ${serving.commit}.`)
     line(view.todo)
   })

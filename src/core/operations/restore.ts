@@ -11,6 +11,7 @@ import { supersede } from "../rollout/supersede.ts"
 import type { Application, Region, Release } from "../state/application.ts"
 import { describeReplacement, isReplacingData, isStopped } from "../state/data-jobs.ts"
 import type { Command } from "../state/input.ts"
+import { serverWithout } from "../state/lost-artifacts.ts"
 import { activeIn, isDisplaced, productionRegions, stableIn } from "../state/places.ts"
 import { scaleForRollback } from "../state/process-types.ts"
 import { allTraffic, isOpen, type Rollout, underway } from "../state/rollout.ts"
@@ -174,6 +175,16 @@ export function beginRestore(draft: Draft, region: Region): void {
       { type: "abort-started", rollout: serving.number, because, to, then: "rolled-back", automatic: false },
       because,
     )
+    return
+  }
+  if (serverWithout(draft.state, region, release) !== undefined) {
+    // A rollback that keeps waiting would also keep out the commit that fixes the release.
+    const failure = draft.state.lostArtifacts?.failures[release.digest]
+    if (failure)
+      draft.conclude(
+        { type: "restore-requested", region: name },
+        `the image of ${shortCommit(release.id)} could not be recovered: ${failure.because}`,
+      )
     return
   }
   const scale = scaleForRollback(serving, release.policy)

@@ -12,6 +12,7 @@ import { testJob } from "../model/test-jobs.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Region } from "../state/application.ts"
 import { isStopped } from "../state/data-jobs.ts"
+import { serverWithout } from "../state/lost-artifacts.ts"
 import { hasCutOver } from "../state/pause.ts"
 import { awaitsReleaseCommand, runningIn, webInstances } from "../state/places.ts"
 import { addressesOf } from "../state/region-addresses.ts"
@@ -158,7 +159,14 @@ function provision(
     const because = `its instances crashed ${rollout.crashes} times before they were healthy${lastCrash(rollout)}`
     return rollBack(draft, rollout, { because, automatic: true, judged: false })
   }
+  // A rollback may have begun just before its image was missed.
+  const release = rollout.purpose === "restore" ? draft.state.releases[rollout.release] : undefined
+  const awaitsArtifact = release && serverWithout(draft.state, region, release) !== undefined
+  const failure = awaitsArtifact && draft.state.lostArtifacts?.failures[release.digest]
+  if (failure)
+    return failStage(draft, rollout, "start", `its image could not be recovered: ${failure.because}`)
   if (draft.at >= phase.deadline) {
+    if (awaitsArtifact) return startProvisioning(draft, rollout, phase.step)
     const unknown = live(rollout, region).filter((instance) => isLost(draft.state, instance.server))
     const nowhere =
       isStopped(draft.state, region.name) ||

@@ -24,6 +24,7 @@ import type { Alert } from "./alerts.ts"
 import type { RegionMove } from "./declarations.ts"
 import type { Exploration } from "./exploration.ts"
 import type { External } from "./external.ts"
+import type { LostArtifacts } from "./lost-artifacts.ts"
 import type { BridgeJob, KeptSnapshot, SnapshotRestore, UncertainRestore } from "./migration-trial.ts"
 import type { Phase, Rollout, TestRun } from "./rollout.ts"
 import type { ScheduleState } from "./schedules.ts"
@@ -57,6 +58,7 @@ export type Application = {
   readonly buildAttempts: Readonly<Record<CommitId, number>>
   /** The latest rebuild of a live commit. */
   readonly rebuild?: Rebuild | undefined
+  readonly lostArtifacts?: LostArtifacts | undefined
   /** Releases of the known commits and of the known rollouts. */
   readonly releases: Readonly<Record<ReleaseId, Release>>
   /** The configuration for the next release. */
@@ -307,6 +309,8 @@ export type Release = {
    */
   readonly migratesAgainFrom?: Readonly<Record<RegionName, RolloutNumber>> | undefined
   readonly digest: Digest
+  /** Its artifact was lost, and built again from its commit. */
+  readonly wasRecreated?: true | undefined
   /** Belongs to the release, so that a rollback restores the configuration too. */
   readonly configuration: Configuration
   /** Users who changed the configuration since the build; they count as authors. */

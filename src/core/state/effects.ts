@@ -117,6 +117,8 @@ export type JobSpec = {
       readonly fresh?: boolean | undefined
       /** The application's latest rebuild. Layers that were cached before it would undo its updates. */
       readonly cacheSince?: JobId | undefined
+      /** A lost artifact of this commit. Nothing is built if the server or its backup has it. Older agents always build. */
+      readonly recovers?: Digest | undefined
       /** See `BuildPolicy.static`. */
       readonly static?: string | undefined
     })

@@ -30,6 +30,7 @@ import type {
 } from "../state/application.ts"
 import type { AlertEvent } from "./alerts.ts"
 import type { ExternalEvent } from "./external.ts"
+import type { LostArtifactEvent } from "./lost-artifacts.ts"
 import type { MigrationStepEvent, SnapshotRestoreEvent } from "./migration-trial.ts"
 import type { Overruled } from "./overruled.ts"
 import type { QueuedCheckEvent } from "./queued-checks.ts"
@@ -70,6 +71,7 @@ export type Event =
   | SuspicionEvent
   | AlertEvent
   | QueuedCheckEvent
+  | LostArtifactEvent
   | MigrationStepEvent
   | SnapshotRestoreEvent
   | ServiceEvent

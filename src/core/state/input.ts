@@ -239,6 +239,7 @@ export type Fact =
       readonly server: ServerName
       readonly folders: readonly FolderFacts[]
     }
+  | { readonly type: "lost-artifacts-seen"; readonly server: ServerName; readonly digests: readonly Digest[] }
   | {
       readonly type: "observed"
       readonly servers: readonly ServerFacts[]

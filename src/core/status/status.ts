@@ -14,6 +14,7 @@ import {
 } from "./description.ts"
 import * as idle from "./idle.ts"
 import { lostWork, refusedUsers } from "./interventions.ts"
+import { lostArtifact, rollbackAwaitingArtifact } from "./lost-artifacts.ts"
 import { newErrors } from "./new-errors.ts"
 import { notesOn } from "./notes.ts"
 import { failingProbes, outage } from "./outage.ts"
@@ -60,6 +61,7 @@ const ranking: readonly Rule[] = [
   named("Restore failed", "bad", unfitData, "total-outage"),
   named("Down", "bad", outage, "total-outage"),
   named("Service down", "bad", productionServicesDown, "outage"),
+  named("Rolling back", "wait", rollbackAwaitingArtifact),
   rollouts.restoring,
   named("Crash loop", "bad", traffic.productionCrashLoop, "outage"),
   named("Errors", "bad", traffic.productionErrors, "outage"),
@@ -105,6 +107,7 @@ const ranking: readonly Rule[] = [
   named("Backup failed", "wait", failingBackup),
   named("Withdrawn", "wait", idle.withdrawnInProduction),
   named("Unused region", "wait", idle.unusedRegion),
+  named("Unprotected", "wait", lostArtifact),
   named("Unprotected", "wait", missingProtection, "symptom"),
   named("Live", "ok", idle.awaitingUse),
   named("Healthy", "ok", idle.healthy),

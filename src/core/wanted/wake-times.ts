@@ -28,6 +28,7 @@ export function wakeTimes(app: Application, now: Instant): readonly Instant[] {
     times.push(app.snapshotRestore.job.deadline)
   const switching = switchingService(app)
   if (switching) times.push(switchJobOf(app, switching).deadline)
+  if (app.lostArtifacts?.recovery) times.push(app.lostArtifacts.recovery.deadline)
   if (app.regionMove) times.push(moveDeadline(app, app.regionMove))
   const end = previewEnd(app)
   if (end !== undefined) times.push(end)

@@ -103,7 +103,10 @@ const servesHere = (app: Application, digest: Digest): boolean =>
       Object.values(region.instances).some(({ server }) => server === backupServer),
   )
 
-function artifactsOf({ agentDir, engine, staged }: Transfer, loadsImages: boolean): ArtifactTransfer {
+export function artifactsOf(
+  { agentDir, engine, staged }: Pick<Transfer, "agentDir" | "engine" | "staged">,
+  loadsImages: boolean,
+): ArtifactTransfer {
   const [folders, provenances] = [
     artifactFolder(join(agentDir, "artifacts")),
     provenancesIn(join(agentDir, "images")),

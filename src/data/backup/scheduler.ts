@@ -8,7 +8,7 @@ import {
   gapsOf,
   isDue,
 } from "../../core/model/backups.ts"
-import type { AppName, JobId } from "../../core/model/ids.ts"
+import type { AppName, Digest, JobId } from "../../core/model/ids.ts"
 import { memoryNeeded } from "../../core/model/job-memory.ts"
 import type { Instant } from "../../core/model/time.ts"
 import type { JobOutcome } from "../../core/state/input.ts"
@@ -33,9 +33,12 @@ export async function runWork(
   when: "now" | "if-due",
   signal: AbortSignal,
 ): Promise<readonly BackupGap[]> {
+  return JSON.parse(await outputOfWork([agentDir, work, when], signal))
+}
+
+function outputOfWork(args: readonly string[], signal: AbortSignal): Promise<string> {
   const main = join(import.meta.dirname, `work-main${extname(import.meta.filename)}`)
-  const argv = [process.execPath, "--no-warnings", main, agentDir, work, when]
-  return JSON.parse(await outputOf(startTool(argv, { env: process.env, signal })))
+  return outputOf(startTool([process.execPath, "--no-warnings", main, ...args], { env: process.env, signal }))
 }
 
 /** Follows the settings and the history on disk, which commands change too. */
@@ -84,6 +87,11 @@ export class BackupScheduler implements Backups {
       this.#jobs.set(app, { ...job, state: "ended", outcome })
       this.#changed()
     })
+  }
+
+  async restoreRelease(digest: Digest, signal: AbortSignal): Promise<boolean> {
+    if (!(await readSettings(this.#dir))) return false
+    return JSON.parse(await outputOfWork([this.#dir, "release", digest], signal))
   }
 
   close(): void {

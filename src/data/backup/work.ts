@@ -1,5 +1,5 @@
 // Takes or verifies a backup, one at a time on a server, and records the result for the status.
-import { existsSync, readFileSync } from "node:fs"
+import { createReadStream, existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import {
   type BackupGap,
@@ -9,11 +9,13 @@ import {
   expiredBackups,
   isDue,
 } from "../../core/model/backups.ts"
+import type { Digest } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { engineFile } from "../../installation/folders.ts"
 import { engineSocket } from "../../installation/local-providers.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { discard } from "../../lib/file-trees.ts"
+import { artifactsOf } from "./artifacts.ts"
 import { reportProgress } from "./progress.ts"
 import { checkCommand, remainingDamage, repairDestination } from "./repair.ts"
 import { Restic } from "./restic.ts"
@@ -62,6 +64,22 @@ export async function performWork(
   const tests = news.isDamaged !== undefined && { restored: {}, checks: {} }
   await writeHistory(agentDir, settings, { ...history, ...news, ...tests, [work]: ended })
   return gaps
+}
+
+/** False if the destination does not have it. It does not wait for other work, because a rollback may be waiting. */
+export async function restoreRelease(agentDir: string, digest: Digest): Promise<boolean> {
+  const settings = await readSettings(agentDir)
+  if (!settings) return false
+  const folder = join(backupFolder(agentDir), "lost", digest.slice("sha256:".length))
+  await using _ = { [Symbol.asyncDispose]: () => discard(folder) }
+  const restic = new Restic(settings.key, backupFolder(agentDir), { cache: join(folder, "cache") })
+  const stored = (await restic.catalog()).releases.find((one) => one.digest === digest)
+  if (!stored) return false
+  const [staged, signal] = [join(folder, "staged"), AbortSignal.timeout(backupTimeout)]
+  await restic.download(stored.id, staged, signal)
+  const artifacts = artifactsOf({ agentDir, engine: () => engineOf(agentDir), staged }, true)
+  await artifacts.unpack(digest, createReadStream(join(staged, stored.path), { signal }))
+  return true
 }
 
 const failed = (error: unknown): Result => ({ gaps: [{ problem: errorText(error) }] })

@@ -4,6 +4,7 @@ import type { ObservedCapacity } from "../../core/model/capacity.ts"
 import type { CertificateProblem } from "../../core/model/certificate-problem.ts"
 import type { AppName, InstanceId, ServerName } from "../../core/model/ids.ts"
 import { isFolderNews } from "../../core/operations/data-folders.ts"
+import { lostArtifactNews } from "../../core/operations/recover-artifacts.ts"
 import type { TaskReports } from "../../core/operations/scheduled-commands.ts"
 import { laterThan } from "../../core/operations/stale-journal.ts"
 import type { Application } from "../../core/state/application.ts"
@@ -95,7 +96,13 @@ export function factsFor(
       ? [{ type: "data-folders-seen", server, folders: own }]
       : []
   })
-  return [...folders, ...jobs, observed]
+  const losses = [...cluster.servers.values()].flatMap(({ server, lostArtifacts = [] }): readonly Fact[] => {
+    const digests = lostArtifacts.flatMap((one) => (one.app === app.app ? one.digest : []))
+    return lostArtifactNews(app, { server, digests })
+      ? [{ type: "lost-artifacts-seen", server, digests }]
+      : []
+  })
+  return [...folders, ...jobs, ...losses, observed]
 }
 
 export const taskReportsIn = (app: AppName, { servers }: ClusterView): TaskReports =>

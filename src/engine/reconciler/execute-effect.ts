@@ -157,7 +157,11 @@ async function runJob(execution: Execution, job: JobSpec): Sent {
   // A queued build may have become a hotfix since it was sent.
   const isExpedited = job.kind === "build" && job.hotfix && known?.queued?.isHotfix === false
   if (known) return isExpedited ? startJob(execution, agent, job) : undefined
-  if (job.kind === "build") return startWithSource(execution, agent, job, job.commit)
+  if (job.kind === "build") {
+    // If no other server has the artifact, the job looks further.
+    if (job.recovers) await execution.transfer(job.recovers, agent).catch(() => undefined)
+    return startWithSource(execution, agent, job, job.commit)
+  }
   if (job.kind !== "test") {
     for (const { digest } of releasesOf(job)) await execution.transfer(digest, agent)
     return startJob(execution, agent, job)

@@ -9,6 +9,7 @@ import { pullBaseImages } from "./base-images.ts"
 import { buildImage } from "./build.ts"
 import { BuildCache } from "./build-cache.ts"
 import { EngineApi } from "./engine-api.ts"
+import { eventsOf } from "./engine-events.ts"
 import { pullImage, pushImage } from "./registry.ts"
 import { EngineRefused, open } from "./wire.ts"
 
@@ -205,8 +206,23 @@ export class DockerImages {
     await this.api.send({ method: "POST", path, query: { repo, tag }, signal })
   }
 
+  async tagged(signal: AbortSignal): Promise<(digest: Digest) => boolean> {
+    const query = { filters: JSON.stringify({ reference: [this.#repository] }) }
+    const images = await this.api.call(ListedImages, { method: "GET", path: "/images/json", query, signal })
+    const tags = new Set(images.flatMap(({ RepoTags }) => RepoTags ?? []))
+    return (digest) => tags.has(`${this.#repository}:${this.#nameOf(digest).tag}`)
+  }
+
+  imageRemovals(): number | undefined {
+    return eventsOf(this.api.socket).count("image")
+  }
+
+  get #repository(): string {
+    return `localhost/immunity-${this.owner}`
+  }
+
   #nameOf(digest: Digest): { readonly repo: string; readonly tag: string } {
-    return { repo: `localhost/immunity-${this.owner}`, tag: digest.slice("sha256:".length, 19) }
+    return { repo: this.#repository, tag: digest.slice("sha256:".length, 19) }
   }
 
   async meaning(reference: string, signal: AbortSignal): Promise<Digest | undefined> {

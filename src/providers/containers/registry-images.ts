@@ -63,6 +63,8 @@ export function registryImages({ dir }: { readonly dir: string }): Images {
     },
     forgetCache: async () => undefined,
     makeRoom: async () => undefined,
+    tagged: async () => () => true,
+    imageRemovals: () => 0,
     meaning: async () => undefined,
     build: withoutEngine,
     adopt: withoutEngine,

@@ -1,0 +1,72 @@
+// Follows Docker's events, so that an idle server need not ask it again and again whether anything has changed.
+import { createInterface } from "node:readline"
+import { EngineVersion, read } from "./api-schemas.ts"
+import { callEngine, open } from "./wire.ts"
+
+type Kind = "container" | "image"
+
+/** Those of `exec` are left out, because each health check has three. */
+const actions = {
+  container:
+    "create start restart die stop kill oom destroy pause unpause update rename health_status connect disconnect",
+  image: "delete untag",
+} satisfies Record<Kind, string>
+const retryMs = 5_000
+
+const bySocket = new Map<string, EngineEvents>()
+
+/** One connection serves all users of an engine, and does not keep the process alive. */
+export function eventsOf(socket: string): EngineEvents {
+  const events = bySocket.get(socket) ?? new EngineEvents(socket)
+  bySocket.set(socket, events)
+  return events
+}
+
+class EngineEvents {
+  readonly #socket: string
+  readonly #counts = { container: 0, image: 0 }
+  #isConnected = false
+  #connectAt = 0
+
+  constructor(socket: string) {
+    this.#socket = socket
+  }
+
+  /** A number that changes soon after each event of a kind. Undefined while events may be missed. */
+  count(kind: Kind): number | undefined {
+    if (performance.now() >= this.#connectAt) void this.#connect()
+    return this.#isConnected ? this.#counts[kind] : undefined
+  }
+
+  async #connect(): Promise<void> {
+    this.#connectAt = Number.POSITIVE_INFINITY
+    try {
+      const request = { method: "GET", path: "/version", signal: AbortSignal.timeout(60_000) } as const
+      const { Components = [] } = read(EngineVersion, await callEngine(this.#socket, request))
+      // Podman may be configured to report no events.
+      if (
+        !Components.some(({ Name }) => Name === "Engine") ||
+        Components.some(({ Name }) => Name === "Podman Engine")
+      )
+        return
+      await this.#follow()
+    } catch {
+      // Its users ask the engine themselves meanwhile, and report its errors.
+    }
+    this.#isConnected = false
+    this.#connectAt = performance.now() + retryMs
+  }
+
+  async #follow(): Promise<void> {
+    const event = Object.values(actions).flatMap((list) => list.split(" "))
+    const query = { filters: JSON.stringify({ type: ["container", "network", "image"], event }) }
+    const signal = new AbortController().signal
+    const response = await open(this.#socket, { method: "GET", path: "/events", query, signal })
+    response.socket.unref()
+    this.#counts.container++
+    this.#counts.image++
+    this.#isConnected = true
+    for await (const line of createInterface({ input: response }))
+      this.#counts[JSON.parse(line).Type === "image" ? "image" : "container"]++
+  }
+}

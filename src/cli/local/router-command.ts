@@ -56,6 +56,10 @@ export function addRouterCommand(program: Command): void {
       "--max-connections-per-address <n>",
       "maximum number of connections per client IP address (10000)",
     )
+    .option(
+      "--max-password-attempts <n>",
+      "wrong passwords per region, client address and minute (10; 0: no limit)",
+    )
     .option("--max-streams <n>", "maximum concurrent requests per HTTP/2 connection (128)")
     .option("--max-resets <n>", "requests that an HTTP/2 connection may cancel per 10 seconds (1000)")
     .option("--access-log-size <megabytes>", "disk space for each application's access log; 0: no log (32)")

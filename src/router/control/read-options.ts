@@ -62,6 +62,7 @@ const inNumbers: Readonly<Record<string, keyof Limits>> = {
   accessLogSize: "accessLogMegabytes",
   maxInFlight: "mostInFlight",
   maxEndpoints: "maxEndpoints",
+  maxPasswordAttempts: "maxPasswordAttempts",
   ejectAfter: "ejectAfter",
   ejectAfter5xx: "ejectAfter5xx",
 }

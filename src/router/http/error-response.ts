@@ -1,3 +1,5 @@
+import { guessWindowMs } from "../../lib/guess-limiter.ts"
+
 /**
  * A response from the router itself, with the reason in `x-immunity-router`, a header that instances cannot
  * set.
@@ -25,6 +27,7 @@ const phrases: Readonly<Record<number, string>> = {
   408: "Request Timeout",
   417: "Expectation Failed",
   421: "Misdirected Request",
+  429: "Too Many Requests",
   431: "Request Header Fields Too Large",
   501: "Not Implemented",
   502: "Bad Gateway",
@@ -42,7 +45,8 @@ export function writeErrorResponse(response: ErrorResponse, close: boolean, isHe
   const body = `${response.message}\n`
   const [type, retrySeconds, policy] =
     response.reason === "maintenance" ? ["text/html", 60, pagePolicy] : ["text/plain", 1, ""]
-  const retry = response.status === 503 ? `Retry-After: ${retrySeconds}\r\n` : ""
+  const retryAfter = { 429: guessWindowMs / 1_000, 503: retrySeconds }[response.status]
+  const retry = retryAfter === undefined ? "" : `Retry-After: ${retryAfter}\r\n`
   const allow = response.status === 405 ? "Allow: GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS\r\n" : ""
   const challenge =
     response.status === 401 ? 'WWW-Authenticate: Basic realm="Protected", charset="UTF-8"\r\n' : ""

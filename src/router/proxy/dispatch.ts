@@ -58,7 +58,12 @@ export function dispatch(
     return rules.redirect(received, origin.isSecure === true || claimedScheme(received) === "https")
   // Only tests on this server reach a plain route, and they have no password.
   if ((owner.table.passwordHash ?? route.table.passwordHash) !== undefined && !owner.table.plain) {
-    const admitted = admit(route === owner ? [owner.table] : [owner.table, route.table], head, origin)
+    const admitted = admit(
+      context,
+      route === owner ? [owner.table] : [owner.table, route.table],
+      head,
+      origin,
+    )
     if ("status" in admitted) return admitted
     ;[head, origin] = admitted
   }

@@ -61,6 +61,8 @@ export type Limits = {
   readonly mostInFlight: number
   /** Maximum endpoints of one route that are counted; 0 turns off counting by endpoint and by client. */
   readonly maxEndpoints: number
+  /** Maximum wrong passwords for one route from one address in a minute; 0 turns the limit off. */
+  readonly maxPasswordAttempts: number
   /** Maximum requests of one route that wait for a swap. */
   readonly mostHeld: number
   readonly mostIdle: number
@@ -99,6 +101,7 @@ export const defaultLimits: Limits = {
   accessLogMegabytes: 32,
   mostInFlight: 1_024,
   maxEndpoints: 300,
+  maxPasswordAttempts: 10,
   mostHeld: 1_024,
   mostIdle: 128,
   mostMirrored: 64,

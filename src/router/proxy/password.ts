@@ -1,3 +1,4 @@
+import { networkOf } from "../../lib/guess-limiter.ts"
 import { passwordHash, unattainableHash } from "../../lib/route-password.ts"
 import type { RouteTable } from "../../protocol/route-table.ts"
 import type { ErrorResponse } from "../http/error-response.ts"
@@ -7,6 +8,7 @@ import type { Origin } from "../http/write-head.ts"
 import { setCookieLines } from "../skew/cookie-scope.ts"
 import { digest } from "../skew/release-pins.ts"
 import { cookieValue } from "./pool-selection.ts"
+import type { ProxyContext } from "./proxy-context.ts"
 
 export const passwordRequired: ErrorResponse = {
   status: 401,
@@ -19,6 +21,7 @@ export const passwordRequired: ErrorResponse = {
  * Basic authentication, and then by a cookie, because an application may need the Authorization header for itself.
  */
 export function admit(
+  context: ProxyContext,
   tables: readonly RouteTable[],
   head: RequestHead,
   origin: Origin,
@@ -32,10 +35,17 @@ export function admit(
     if (hash === undefined) continue
     const name = `immunity-password-${digest(route)}`
     const value = digest(`cookie ${hash}`, 64)
-    const isGiven = given !== undefined && passwordHash(route, given) === hash
+    const client = `${route} ${networkOf(origin.forwarded?.client ?? origin.address ?? "")}`
+    const shown = cookieValue(sent, name)
     // Digests are compared, so that the time of a comparison reveals nothing about the cookie.
-    const hasCookie =
-      hash !== unattainableHash && digest(cookieValue(sent, name) ?? "", 64) === digest(value, 64)
+    const cookieFits = hash !== unattainableHash && digest(shown ?? "", 64) === digest(value, 64)
+    // The cookie can be computed from the password, so it is a guess too. It has a limit of its own, so that wrong
+    // passwords from the same address do not sign a visitor out.
+    const hasCookie = attempt(context, `cookie ${client}`, shown, cookieFits) === "right"
+    const fits = given !== undefined && passwordHash(route, given) === hash
+    // With the cookie, another password is the application's own.
+    const outcome = hasCookie ? undefined : attempt(context, client, given, fits)
+    const isGiven = fits && outcome !== "limited"
     if (isGiven) headers = headers.filter(({ lower }) => lower !== "authorization")
     // Setting it on every response also keeps them all out of shared caches.
     if (isGiven || hasCookie)
@@ -46,6 +56,7 @@ export function admit(
         isSecure: origin.isSecure === true,
         isReplacement: false,
       })
+    else if (outcome === "limited") refusal ??= tooManyAttempts
     else refusal ??= route === tables[0]?.route ? passwordRequired : pathPasswordRequired
   }
   // A request carries one password, so a refusal sets the cookie of the one that was right.
@@ -54,6 +65,24 @@ export function admit(
     { ...head, headers },
     { ...origin, cookies },
   ]
+}
+
+function attempt(
+  { passwordGuesses, coarse }: ProxyContext,
+  client: string,
+  guess: string | undefined,
+  fits: boolean,
+): "right" | "wrong" | "limited" {
+  if (guess === undefined) return "wrong"
+  if (!passwordGuesses.allows(client, coarse())) return "limited"
+  if (!fits) passwordGuesses.count(client, guess, coarse())
+  return fits ? "right" : "wrong"
+}
+
+const tooManyAttempts: ErrorResponse = {
+  status: 429,
+  reason: "password",
+  message: "too many wrong passwords came from your address; try again in a minute",
 }
 
 const pathPasswordRequired: ErrorResponse = {

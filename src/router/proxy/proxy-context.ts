@@ -1,3 +1,4 @@
+import type { GuessLimiter } from "../../lib/guess-limiter.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { Origin } from "../http/write-head.ts"
 import type { Log } from "../log.ts"
@@ -32,6 +33,7 @@ export type ProxyContext = {
   readonly underWay: DenseSet<Ticking>
   /** The number of requests that are being repeated now. */
   readonly replays: { active: number }
+  readonly passwordGuesses: GuessLimiter
   readonly routeOf: (name: string) => Route | undefined
   readonly requestId: () => string
   /** A new value for the cookie that identifies a user. */

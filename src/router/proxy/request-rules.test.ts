@@ -233,6 +233,49 @@ describe("a password", () => {
     expect((await get("shop.test", "/", basic(""))).status).toBe(401)
   })
 
+  async function protectedShop(options: Partial<RouteTable> = {}) {
+    const { router, get } = await sharedRouter()
+    const protection = { hosts: ["shop.test"], passwordHash: passwordHash("shop/prod", "right") }
+    await setRoute(router, "shop", await echo("shop"), { ...protection, ...options })
+    const send = (headers: object) => get("shop.test", "/", headers)
+    const cookie = (await send(basic("right"))).headers["set-cookie"]?.[0]?.split(";", 1)[0] ?? ""
+    return { send, cookie }
+  }
+
+  it("is not checked after ten wrong ones, whatever address the client claims, but its cookie is", async () => {
+    const { send, cookie } = await protectedShop()
+    for (let n = 0; n < 10; n++)
+      expect((await send({ ...basic(`wrong ${n}`), "x-forwarded-for": `192.0.2.${n}` })).status).toBe(401)
+    const { status, headers } = await send(basic("right"))
+    expect([status, headers["retry-after"], headers["set-cookie"]]).toEqual([429, "60", undefined])
+    expect((await send({ cookie })).status).toBe(200)
+  })
+
+  it("cannot be guessed through its cookie", async () => {
+    const { send, cookie } = await protectedShop()
+    for (let n = 0; n < 10; n++) await send({ cookie: `${cookie}${n}` })
+    expect((await send({ cookie })).status).toBe(401)
+    expect((await send(basic("right"))).status).toBe(200)
+  })
+
+  it("is limited per client of a trusted proxy", async () => {
+    const { send } = await protectedShop({ trustedProxies: ["127.0.0.0/8"] })
+    const from = (address: string, password: string) =>
+      send({ ...basic(password), "x-forwarded-for": address })
+    for (let n = 0; n < 10; n++) await from("192.0.2.1", `wrong ${n}`)
+    expect((await from("192.0.2.1", "right")).status).toBe(429)
+    expect((await from("192.0.2.2", "right")).status).toBe(200)
+  })
+
+  it("does not count an outdated password twice, or the application's own passwords", async () => {
+    const { send, cookie } = await protectedShop()
+    for (let n = 0; n < 12; n++) {
+      await send(basic("outdated"))
+      expect((await send({ ...basic(`own ${n}`), cookie })).status).toBe(200)
+    }
+    expect((await send(basic("right"))).status).toBe(200)
+  })
+
   it("applies to a request that was waiting for the release that brings it", async () => {
     const { router, get } = await sharedRouter()
     const shop = await echo("shop")

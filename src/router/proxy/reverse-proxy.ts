@@ -2,6 +2,7 @@ import { randomBytes, randomUUID } from "node:crypto"
 import type { Socket } from "node:net"
 import { performance } from "node:perf_hooks"
 import { setTimeout as sleep } from "node:timers/promises"
+import { GuessLimiter } from "../../lib/guess-limiter.ts"
 import type { RouteTable } from "../../protocol/route-table.ts"
 import type { Stats } from "../../protocol/router.ts"
 import type { HealthMarks } from "../control/health-checks.ts"
@@ -84,6 +85,7 @@ export class ReverseProxy {
       after: (ms) => this.#time.lived + limits.tick + ms,
       underWay: this.#underWay,
       replays: { active: 0 },
+      passwordGuesses: new GuessLimiter(limits.maxPasswordAttempts),
       routeOf: (name) => this.#routes.get(name),
       requestId: () => {
         requests += 1

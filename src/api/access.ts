@@ -8,9 +8,13 @@ import { ApiError, type ApiParts } from "./parts.ts"
 export function sameOrigin(request: FastifyRequest): void {
   const site = request.headers["sec-fetch-site"]
   const { origin, host } = request.headers
+  // An application on a sibling domain is the same site, so its pages send the cookie, and they can hide their origin.
+  const isOwnOrigin = request.onDomain
+    ? origin === request.onDomain.origin
+    : origin === "null" || URL.parse(origin ?? "")?.host === host
   const foreign =
     (site !== undefined && site !== "same-origin" && site !== "none") ||
-    (origin !== undefined && origin !== "null" && URL.parse(origin)?.host !== host)
+    (origin !== undefined && !isOwnOrigin)
   if (foreign)
     throw new ApiError(
       "cross-origin",
@@ -36,16 +40,26 @@ declare module "fastify" {
   }
 }
 
-type Known = { readonly token: string; readonly users?: UserDirectory | undefined }
+type Known = Pick<ApiParts, "token" | "users" | "domain">
+
+export const usersFor = (
+  { onDomain }: FastifyRequest,
+  { users, domain }: Known,
+): UserDirectory | undefined => (onDomain ? domain?.users() : users)
+
+/** With the prefix, browsers let no other host set the cookie, and send it to no other. */
+export const cookieName = ({ onDomain }: FastifyRequest, name: string): string =>
+  onDomain ? `__Host-${name}` : name
 
 /** Finds out who sends a request, and throws where nothing valid was shown. `push`: measurements alone. */
-export function authorise(request: FastifyRequest, { token, users }: Known, push: boolean): void {
+export function authorise(request: FastifyRequest, known: Known, push: boolean): void {
+  const [{ token }, users] = [known, usersFor(request, known)]
   const [, bearer] = /^Bearer +(.*)$/i.exec(request.headers.authorization ?? "") ?? []
   const given = bearer ?? cookie(request, "immunity")
   if (given === undefined) {
     throw new ApiError(
       "no-token",
-      users?.known()
+      request.onDomain || users?.known()
         ? "sign in at /login, or send a token"
         : `${request.method === "GET" ? "reading requires" : "changes require"} a token: use the one in the file \`token\` in the server's data directory`,
     )
@@ -86,19 +100,22 @@ function grants({ engine }: ApiParts, held: Permissions, role: Role, app: string
   return mayDo(held, role, parent ?? app)
 }
 
-export const cookie = ({ headers }: FastifyRequest, name: string): string | undefined =>
-  headers.cookie
-    ?.split(/;\s*/)
-    .find((pair) => pair.startsWith(`${name}=`))
-    ?.slice(name.length + 1)
+export function cookie(request: FastifyRequest, name: string): string | undefined {
+  const start = `${cookieName(request, name)}=`
+  // Only spaces are skipped: a sibling domain may set a name that has other white space before the prefix.
+  return request.headers.cookie
+    ?.split(/; */)
+    .find((pair) => pair.startsWith(start))
+    ?.slice(start.length)
+}
 
 /** The signed-in user; `true` if the browser has the server's token, `false` if it is anonymous. */
-export function viewer(request: FastifyRequest, { token, users }: Known): string | boolean {
+export function viewer(request: FastifyRequest, known: Known): string | boolean {
   const given = cookie(request, "immunity")
   if (given === undefined) return false
-  if (sameText(given, token)) return true
+  if (sameText(given, known.token)) return true
   try {
-    return users?.ofSession(given)?.name ?? false
+    return usersFor(request, known)?.ofSession(given)?.name ?? false
   } catch {
     // Pages still render if the users file is damaged; commands report the error.
     return false

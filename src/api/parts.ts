@@ -5,6 +5,7 @@ import type { FalseAlarmBudget } from "../engine/false-alarm-budget.ts"
 import type { Histories } from "../engine/learning/histories.ts"
 import type { Agent } from "../ports/agent.ts"
 import type { Clock } from "../ports/clock.ts"
+import type { DashboardDomain } from "../ports/dashboard-domain.ts"
 import type { Evidence } from "../ports/evidence.ts"
 import type { Fleet } from "../ports/fleet.ts"
 import type { ChecksOf, GitHost } from "../ports/git-host.ts"
@@ -41,9 +42,10 @@ export type ApiParts = {
   readonly token: string
   readonly users?: UserDirectory | undefined
   readonly exposure?: Exposure | undefined
+  readonly domain?: DashboardDomain | undefined
   readonly traffic: Pick<TrafficHistory, "read" | "readUsage">
   readonly source: Pick<CommitSource, "commits">
-  /** The public URL of the web UI. */
+  /** The URL of the web UI, apart from its domain. */
   readonly publicUrl?: (() => string) | undefined
   /** The application's connected Git host, if any. */
   readonly gitHostOf?: ((app: string) => GitHost | undefined) | undefined

@@ -211,7 +211,7 @@ export const problems = {
   "too-many-tries": {
     status: 429,
     means:
-      "Sign-in is rate limited after five wrong passwords within a minute, or too many concurrent attempts.",
+      "Sign-in is rate limited after five wrong passwords within a minute for a name, or on the dashboard's domain from an address, or too many concurrent attempts.",
     next: "Wait a minute, then sign in again.",
   },
   internal: {

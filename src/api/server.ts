@@ -9,6 +9,7 @@ import { check } from "./check.ts"
 import { tokenFor } from "./contract/operation.ts"
 import { reads } from "./contract/reads.ts"
 import type { Problem } from "./contract/views.ts"
+import { guardDomain } from "./domain-guard.ts"
 import { listsOf } from "./lists.ts"
 import { ApiError, type ApiParts } from "./parts.ts"
 import { guardReading } from "./private-reading.ts"
@@ -68,6 +69,8 @@ export async function createApi(parts: ApiParts): Promise<FastifyInstance> {
     for (const given of [params, query] as ({ app?: unknown } | undefined)[])
       if (typeof given?.app === "string") given.app = parts.engine.names.identify(given.app)
   })
+  api.decorateRequest("onDomain", undefined)
+  api.addHook("onRequest", async (request) => guardDomain(request, parts))
   api.addHook("onSend", async (_request, reply) => guarded(reply))
   api.setValidatorCompiler<TSchema>(({ schema, httpPart }) => (value) => {
     if (httpPart !== "body") return { value }
@@ -137,7 +140,9 @@ export async function createApi(parts: ApiParts): Promise<FastifyInstance> {
 /** Security headers for every response. */
 function guarded(reply: FastifyReply): void {
   reply.header("x-content-type-options", "nosniff")
-  reply.header("referrer-policy", "no-referrer")
+  // With no-referrer, browsers hide the origin of our own forms too.
+  reply.header("referrer-policy", reply.request.onDomain ? "same-origin" : "no-referrer")
+  if (reply.request.onDomain) reply.header("cross-origin-resource-policy", "same-origin")
   reply.header("x-frame-options", "DENY")
   reply.header(
     "content-security-policy",
@@ -183,8 +188,17 @@ function problem(
   detail: string,
 ): FastifyReply {
   const reads = request.headers.accept?.includes("text/html") && !request.url.startsWith("/v1/")
-  if (reads && code === "no-token" && request.method === "GET")
+  const isSignedOut = code === "no-token" || (code === "wrong-token" && !request.url.startsWith("/login"))
+  if (reads && isSignedOut && request.method === "GET")
     return showLogin(parts, request, reply.code(status), request.url.split("?")[0])
+  if (reads && request.routeOptions.url === "/login" && (code === "wrong-token" || code === "too-many-tries"))
+    return showLogin(
+      parts,
+      request,
+      reply.code(status),
+      (request.body as { to?: string } | undefined)?.to,
+      detail,
+    )
   if (reads)
     return showPage(parts, request, reply.code(status), "problem", { status, detail, more: problemUrl(code) })
   const body: Problem = {

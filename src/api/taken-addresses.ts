@@ -8,6 +8,7 @@ export function takenAddresses(
   engine: Pick<Engine, "apps" | "state">,
   app: string,
   policy: Policy,
+  dashboardDomain?: string,
 ): string | undefined {
   const others = engine.apps().flatMap((other) => {
     const state = other === app ? undefined : engine.state(other)
@@ -20,6 +21,8 @@ export function takenAddresses(
   })
   for (const { name, listen, ...names } of policy.regions) {
     for (const host of namesOf(names)) {
+      if (host === dashboardDomain)
+        return `region ${name} uses the host ${host}, which is the dashboard's domain: change the host in immunity.yaml, then commit and push`
       const same = others.find((other) => other.hosts.includes(host))
       if (same)
         return `region ${name} uses the host ${host}, which is taken by ${same.at}: change the host in immunity.yaml, then commit and push`

@@ -33,6 +33,8 @@ const Access = Type.Object({
   ),
   /** Whether read access also requires authentication. */
   private: Type.Optional(Type.Boolean()),
+  /** The dashboard's domain; null once it was removed, because the router may still have its route. */
+  domain: Type.Optional(Type.Union([Type.String(), Type.Null()])),
   provider: Type.Optional(
     Type.Object({
       issuer: Type.String(),

@@ -64,6 +64,17 @@ it("five wrong passwords lock a name for a minute, and no other", async () => {
   expect(await users.signIn("Mira Okafor", password)).toBeDefined()
 })
 
+it("wrong passwords from one address block that address for every name, and not the user", async () => {
+  await writeAccess(file, { people: [await miraWith(), await miraWith({ name: "Ana" })], tokens: [] })
+  const users = open()
+  const tried = await Promise.allSettled(
+    [1, 2, 3, 4, 5, 6].map((n) => users.signIn("Mira Okafor", "wrong", `2001:db8::${n}`)),
+  )
+  expect(tried.filter(({ status }) => status === "rejected")).toHaveLength(1)
+  await expect(users.signIn("Ana", password, "2001:db8::7")).rejects.toThrow(TooManyAttempts)
+  expect(await users.signIn("Mira Okafor", password, "192.0.2.1")).toBeDefined()
+})
+
 it("a user's token has the lower of both roles and is revoked with the user", async () => {
   const token = (name: string, more: object) => ({
     name,

@@ -1,5 +1,6 @@
-import { createHash, createHmac } from "node:crypto"
+import { createHash, createHmac, randomUUID } from "node:crypto"
 import { sameText } from "../api/access.ts"
+import { GuessLimiter, networkOf } from "../lib/guess-limiter.ts"
 import { type SignInProvider, TooManyAttempts, type User, type UserDirectory } from "../ports/users.ts"
 import { type Access, type Account, followAccess, type TokenEntry } from "./access-file.ts"
 import { groupSession, groupSessionPrefix, userOfGroupSession } from "./group-sessions.ts"
@@ -7,9 +8,8 @@ import { providerOf } from "./openid-connect.ts"
 import { fits } from "./passwords.ts"
 
 const sessionLasts = 12 * 3_600_000
-/** Wrong passwords of one name in `tryAgainAfter`, and sign-ins at a time. */
+/** Wrong passwords of one client in a minute, and sign-ins at a time. */
 const maxTries = 5
-const tryAgainAfter = 60_000
 const maxConcurrent = 8
 
 /**
@@ -18,7 +18,7 @@ const maxConcurrent = 8
  */
 export function userDirectoryIn(file: string, secret: string, now: () => number = Date.now): UserDirectory {
   const access = followAccess(file)
-  const tries = new Map<string, { count: number; readonly until: number }>()
+  const tries = new GuessLimiter(maxTries)
   let busy = 0
   const accountOf = (name: string): Account | undefined =>
     access().people.find((account) => account.name === name)
@@ -36,20 +36,21 @@ export function userDirectoryIn(file: string, secret: string, now: () => number 
   return {
     known: () => access().people.length > 0 || Boolean(access().provider?.groups?.length),
     isPrivate: () => access().private === true,
-    async signIn(name, password) {
+    async signIn(name, password, address) {
       if (name.length > 100 || password.length > 1_000) return undefined
-      for (const [tried, { until }] of tries) if (until <= now()) tries.delete(tried)
-      const before = tries.get(name) ?? { count: 0, until: now() + tryAgainAfter }
-      if (before.count >= maxTries || busy >= maxConcurrent || tries.size > 10_000)
+      const client = address === undefined ? name : networkOf(address)
+      if (!tries.allows(client, now()) || busy >= maxConcurrent)
         throw new TooManyAttempts("too many sign-in attempts; try again in a minute")
-      tries.set(name, { ...before, count: before.count + 1 })
+      // A repeated password counts again, because each check takes memory and time.
+      const attempt = randomUUID()
+      tries.count(client, attempt, now())
       busy++
       try {
         const account = accountOf(name)
         // Unknown names take as long as known ones, to prevent user enumeration.
         const fitting = await fits(password, account?.password ?? nobodys)
         if (!account?.password || !fitting) return undefined
-        tries.delete(name)
+        tries.refund(client, attempt)
         return begin(account)
       } finally {
         busy--

@@ -2,8 +2,9 @@ import { foldersIn } from "../installation/folders.ts"
 import { recordLocations, refusePendingRestore } from "../installation/locations.ts"
 import { connectAgentPod, openAgents } from "./control-plane/agents.ts"
 import { listenApi, openAccess } from "./control-plane/api.ts"
-import { collectorOf, followEngine, superviseAgent } from "./control-plane/background.ts"
+import { collectorOf, followEngine, runUntilStopped, superviseAgent } from "./control-plane/background.ts"
 import { basicsOf } from "./control-plane/basics.ts"
+import { DomainPublisher } from "./control-plane/dashboard-domain.ts"
 import { wireEngine } from "./control-plane/engine.ts"
 import { checkOptions, type ServeOptions } from "./control-plane/options.ts"
 import { openStorage } from "./control-plane/storage.ts"
@@ -45,7 +46,12 @@ async function start(
   await recordLocations(folders, options.db !== undefined)
   const agents = await openAgents(basics, storage, agentPod)
   const publicUrl = (): string => options.publicUrl ?? url
-  const running = wireEngine(basics, storage, agents, publicUrl)
+  const domain = new DomainPublisher(basics, access.token)
+  const linkBase = (): string => {
+    const status = domain.status()
+    return options.publicUrl ?? (status?.state === "served" ? status.url : url)
+  }
+  const running = wireEngine(basics, storage, agents, linkBase)
   const started = Promise.withResolvers<void>()
   const url: string = await listenApi(basics, {
     access,
@@ -53,10 +59,12 @@ async function start(
     agents,
     running,
     publicUrl,
+    domain,
     ready: started.promise,
   })
   // Starts last: a control plane that is rejected must leave no process behind.
   superviseAgent(basics, agents)
+  runUntilStopped(basics, "dashboard domain", () => domain.run(url.slice("http://".length), agents.local))
   // Also after a failed start, because the API closes only when its waiting requests have ended.
   await running.engine.start().finally(started.resolve)
   followEngine(basics, storage, running, collector)

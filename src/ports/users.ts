@@ -16,8 +16,11 @@ export interface UserDirectory {
   known(): boolean
   /** If true, reading also requires authentication. */
   isPrivate(): boolean
-  /** Creates a session; undefined if the credentials are wrong. Throws `TooManyAttempts`. */
-  signIn(name: string, password: string): Promise<string | undefined>
+  /**
+   * Creates a session; undefined if the credentials are wrong. Throws `TooManyAttempts`, which are counted per
+   * `address`, or per name where the client's address is unknown.
+   */
+  signIn(name: string, password: string, address?: string): Promise<string | undefined>
   ofSession(session: string): User | undefined
   ofToken(token: string): User | undefined
   provider(): SignInProvider | undefined
@@ -38,5 +41,5 @@ export interface SignInProvider {
   finish(response: string, memory: string): Promise<Identity>
 }
 
-/** A name was tried too often with a wrong password, or too many sign in at once. */
+/** There were too many wrong passwords, or too many sign in at once. */
 export class TooManyAttempts extends Error {}

@@ -118,6 +118,7 @@ export class Server {
       ["notifications go", "\r"],
       ["webhook's URL", "https://chat.example.com/hook\r"],
       ["user name", "admin\r"],
+      ["domain for the dashboard", "\r"],
     ])
     return this.follow(deploy, this.initReplies("shop.example.com", { hasCompose: true }))
   }
@@ -147,6 +148,7 @@ export class Server {
       ["Install the packages", "y\r"],
       ["lost server", "yes\r"],
       ["recovery key", "/root/recovery-key\r"],
+      ["domain for the dashboard", "\r"],
     ])
   }
 }

@@ -182,6 +182,8 @@ function pagesWith(text: string): Readonly<Record<string, string>> {
     evidence: { [text]: text },
     to: "/",
     hasUsers: true,
+    acceptsToken: true,
+    problem: text,
     provider: text,
   }
   const names = [

@@ -1,3 +1,5 @@
+import { subscribe, unsubscribe } from "node:diagnostics_channel"
+import type { FastifyInstance } from "fastify"
 import type { ApiParts } from "../../src/api/parts.ts"
 import { createApi } from "../../src/api/server.ts"
 import { decide } from "../../src/core/decide.ts"
@@ -10,7 +12,7 @@ export const token = "a-token-of-this-test"
 
 /**
  * The API's real server above one application, which decides on each command and never changes. `changed`
- * names everything that a request would have changed.
+ * names everything that a request would have changed, and `routes` is the server's own route table.
  */
 export async function apiAlone(
   world: CoreWorld,
@@ -19,10 +21,12 @@ export async function apiAlone(
     users,
     pages,
     gitHostOf,
+    domain,
   }: {
     readonly apps?: readonly string[]
     readonly users?: UserDirectory
     readonly gitHostOf?: ApiParts["gitHostOf"]
+    readonly domain?: ApiParts["domain"]
     readonly pages?: ApiParts["pages"]
   } = {},
 ) {
@@ -56,6 +60,7 @@ export async function apiAlone(
     users,
     pages,
     gitHostOf,
+    domain,
     checksOf: () => undefined,
     clock: { now: () => world.now, mono: () => 0 },
     journal: { read: async () => [] },
@@ -76,5 +81,13 @@ export async function apiAlone(
     sealer: { seal: () => "sealed" },
     log: { warn: () => undefined },
   }
-  return { api: await createApi(parts as unknown as ApiParts), changed }
+  const routes: { readonly method: string; readonly url: string }[] = []
+  const collectRoutes = (message: unknown): void =>
+    void (message as { readonly fastify: FastifyInstance }).fastify.addHook("onRoute", ({ method, url }) => {
+      routes.push(...[method].flat().map((one) => ({ method: one, url })))
+    })
+  subscribe("fastify.initialization", collectRoutes)
+  const api = createApi(parts as unknown as ApiParts)
+  unsubscribe("fastify.initialization", collectRoutes)
+  return { api: await api, changed, routes }
 }

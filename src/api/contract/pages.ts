@@ -55,7 +55,13 @@ export type PageData = {
   record: { record: RecordView }
   replay: { app: string; n: string; replay: ReplayView }
   evidence: { hash: string; evidence: unknown }
-  login: { to: string; hasUsers: boolean; provider: string | undefined }
+  login: {
+    to: string
+    hasUsers: boolean
+    provider: string | undefined
+    acceptsToken: boolean
+    problem: string | undefined
+  }
   "signed-in": { to: string }
   problem: { status: number; detail: string; more: string }
   problems: { problems: readonly { code: string; status: number; means: string; next: string }[] }

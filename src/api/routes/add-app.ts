@@ -78,14 +78,14 @@ async function hasMoved({ engine }: ApiParts, app: Application, source: Source):
  * later commit can solve become a warning.
  */
 async function mayBeAdded(
-  { engine }: ApiParts,
+  { engine, domain }: ApiParts,
   app: string,
   source: Source,
 ): Promise<Pick<Added, "warning" | "regions">> {
   const check = await engine.checkRepository(app, source)
   switch (check.kind) {
     case "well": {
-      const taken = takenAddresses(engine, app, check.policy)
+      const taken = takenAddresses(engine, app, check.policy, domain?.name())
       return { regions: treatments(check.policy), ...(taken === undefined ? {} : { warning: taken }) }
     }
     case "not-yet":

@@ -72,7 +72,7 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
     traffic: trafficView(stateOf(parts, app), await parts.traffic.read(app), query.region),
     shownAnalysis: await readAnalysis(parts, app, Number(query.analysis)),
   }))
-  page("rollout", "/a/:app/r/:n", async ({ app, n }) => {
+  page("rollout", "/a/:app/r/:n", async ({ app, n }, { onDomain }) => {
     const { view, state, rollout, events, intervals } = await readRollout(parts, app, n)
     const [current, progress] = [
       readApp(parts, app),
@@ -84,7 +84,7 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
       readChanges(state, rollout),
       readExploration(parts, state, rollout),
     ])
-    const url = `${parts.publicUrl?.() ?? ""}/a/${view.app}/r/${rollout.number}`
+    const url = `${onDomain?.origin ?? parts.publicUrl?.() ?? ""}/a/${view.app}/r/${rollout.number}`
     return {
       app: current,
       rollout: view,

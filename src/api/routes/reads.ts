@@ -48,7 +48,10 @@ export function readRoutes(api: Api, parts: ApiParts, lists: Lists): void {
     handler: async (_, reply) => {
       const health = await parts.health()
       const publiclyReadable = parts.exposure?.isUnprotected() || undefined
-      return reply.code(health.ok ? 200 : 503).send({ ...health, version: parts.program, publiclyReadable })
+      const dashboard = parts.domain?.status()
+      return reply
+        .code(health.ok ? 200 : 503)
+        .send({ ...health, version: parts.program, publiclyReadable, dashboard })
     },
   })
   api.route({

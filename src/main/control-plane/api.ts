@@ -10,6 +10,7 @@ import { tokenIn, webhookSecretIn } from "../../installation/folders.ts"
 import { checksHostOf, gitHostOf } from "../../installation/git-hosts.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { program, version } from "../../lib/version.ts"
+import type { DashboardDomain } from "../../ports/dashboard-domain.ts"
 import { telemetry } from "../../telemetry/telemetry.ts"
 import type { Agents } from "./agents.ts"
 import type { Basics } from "./basics.ts"
@@ -44,6 +45,7 @@ type ApiWiring = {
   readonly agents: Agents
   readonly running: Running
   readonly publicUrl: () => string
+  readonly domain: DashboardDomain
   /** Requests wait for it, because the engine starts after the port is open. */
   readonly ready: Promise<void>
 }
@@ -51,7 +53,7 @@ type ApiWiring = {
 /** Returns the URL at which the API and the dashboard listen. */
 export async function listenApi(basics: Basics, wiring: ApiWiring): Promise<string> {
   const { options, folders, clock, log } = basics
-  const { running, publicUrl, ready } = wiring
+  const { running, publicUrl, domain, ready } = wiring
   const { token, users, exposure } = wiring.access
   const { store, sealer, housekeeping, killSwitch } = wiring.storage
   const { all: agents, fleet } = wiring.agents
@@ -82,6 +84,7 @@ export async function listenApi(basics: Basics, wiring: ApiWiring): Promise<stri
     token,
     users,
     exposure,
+    domain,
     traffic,
     source: running.source,
     publicUrl,

@@ -82,7 +82,7 @@ export function followEngine(
 }
 
 /** The teardown waits for the task. */
-function runUntilStopped(basics: Basics, name: string, task: () => Promise<unknown>): void {
+export function runUntilStopped(basics: Basics, name: string, task: () => Promise<unknown>): void {
   const finished = keepRunning(name, task, basics, basics.stopping)
   basics.teardown.defer(async () => void (await finished))
 }

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
+import { dashboardApp } from "../../lib/dashboard-route.ts"
 import { RpcError } from "../../protocol/errors.ts"
 import type { Fence, RouteTable, TableUpdate } from "../../protocol/route-table.ts"
 import type { AppEntry } from "../../protocol/router.ts"
@@ -123,7 +124,9 @@ function refuseForeign(routingState: RoutingState, command: TableUpdate): void {
       if (host !== undefined)
         throw new RpcError(
           "address-in-use",
-          `host ${host} is already routed to ${route.route}; remove it there first, or choose another host name`,
+          app === dashboardApp
+            ? `host ${host} is the dashboard's domain; choose another host name in immunity.yaml`
+            : `host ${host} is already routed to ${route.route}; remove it there first, or choose another host name`,
         )
       const foreign = route.pools.flatMap((pool) => pool.instances).find((one) => ids.has(one.id))
       if (foreign) throw new RpcError("invalid", `instance ${foreign.id} belongs to ${app}`)

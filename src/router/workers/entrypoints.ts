@@ -1,4 +1,5 @@
 import type { Socket } from "node:net"
+import { dashboardApp } from "../../lib/dashboard-route.ts"
 import type { Entrypoint } from "../proxy/dispatch.ts"
 import { hostName } from "../proxy/host-names.ts"
 import { claimedScheme, toHttps, visitorOf } from "../proxy/https-redirect.ts"
@@ -22,7 +23,15 @@ export function entrypointOfRoute(at: At, clients: Clients, current: () => strin
     const name = current()
     return name === undefined ? undefined : clients.routeOf(name)
   }
-  return { ...at, isOpen: () => route() !== undefined, route, unrouted: notRouted }
+  // Browsers send the dashboard's cookie to every port of its domain that has TLS.
+  const isReserved = (host: string | undefined): boolean =>
+    at.isSecure && clients.routeOfHost(host)?.app === dashboardApp
+  return {
+    ...at,
+    isOpen: () => route() !== undefined,
+    route: (host) => (isReserved(host) ? undefined : route()),
+    unrouted: notRouted,
+  }
 }
 
 /**

@@ -11,10 +11,12 @@ import { Client, serverUrl } from "../../lib/api-client.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line } from "../../lib/terminal.ts"
+import type { DomainStatus } from "../../ports/dashboard-domain.ts"
 import type { Killed } from "../../ports/kill-switch.ts"
 import type { Timeline } from "../../store/dialect.ts"
 import type { Store, StoreHealth } from "../../store/store.ts"
 import { browserFinding } from "./browser.ts"
+import { domainFinding } from "./dashboard-domain.ts"
 import type { Diagnosis } from "./diagnosis.ts"
 import { instanceFindings } from "./instances.ts"
 import { isolationFinding } from "./isolation.ts"
@@ -276,6 +278,7 @@ async function server(given: string | undefined): Promise<readonly Diagnosis[]> 
       detail: string
       version?: string
       publiclyReadable?: true
+      dashboard?: DomainStatus
     }>("/healthz")
     const apps = await client.get<readonly { app: string }[]>("/v1/apps")
     const ofApps = await Promise.all(apps.map(({ app }) => application(client, app)))
@@ -284,6 +287,7 @@ async function server(given: string | undefined): Promise<readonly Diagnosis[]> 
       { about: "server", state: health.ok ? "well" : "problem", says: `${url}: ${health.detail}` },
       controlPlaneVersion(health.version),
       ...(health.publiclyReadable ? [publiclyReadable] : []),
+      ...(health.dashboard ? [domainFinding(health.dashboard)] : []),
       ...servers.flatMap(machine),
       ...ofApps.flatMap(({ findings }) => findings),
       ...(await protectionFindings(

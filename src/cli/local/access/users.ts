@@ -1,3 +1,4 @@
+import { randomInt } from "node:crypto"
 import { isName } from "../../../api/access.ts"
 import type { Account, GroupRole } from "../../../auth/access-file.ts"
 import { hashOf } from "../../../auth/passwords.ts"
@@ -59,8 +60,13 @@ export async function setPassword(name: string, options: Where): Promise<void> {
   line(`The password of ${name} is set, and their existing sessions are signed out.`)
 }
 
+/** Lowercase letters without i, l and o, which are easily misread. */
+const letters = "abcdefghjkmnpqrstuvwxyz"
+
+/** About 90 bits, in a form that can be typed on a phone. */
 function randomPassword(): string {
-  const password = randomText()
+  const group = (): string => Array.from({ length: 5 }, () => letters[randomInt(letters.length)]).join("")
+  const password = Array.from({ length: 4 }, group).join("-")
   line(`password, shown only now: ${password}`)
   return password
 }

@@ -13,6 +13,10 @@ export function addServiceCommand(program: Command): void {
     .option("--user", "use user units instead of system units")
     .option("--dir <folder>", "the data folder (/var/lib/immunity, or the user's default)")
     .option("--port <port>", "the port of the API and dashboard (7300)")
+    .option(
+      "--dashboard-domain <name>",
+      "serve the dashboard at this domain, with HTTPS and sign-in (none: stop that)",
+    )
     .option("--public-url <address>", "the dashboard's URL for links in notifications")
     .option(
       "--listen <address>",

@@ -4,6 +4,7 @@ import { hostname } from "node:os"
 import { sshTarget } from "../../../data/backup/key.ts"
 import { readSettings } from "../../../data/backup/settings.ts"
 import { alertChannels, alertName, alertTargets } from "../../../installation/alert-channels.ts"
+import { dashboardDomainOf } from "../../../installation/dashboard-domain.ts"
 import { foldersIn, webhookSecretIn } from "../../../installation/folders.ts"
 import { writeSecret } from "../../../installation/secret-files.ts"
 import { webhookKey } from "../../../installation/webhooks.ts"
@@ -17,13 +18,14 @@ import { setReading, setUser } from "../access/users.ts"
 import { setDestination } from "../backup/backups.ts"
 import { letsEncrypt, openAccount, termsOf } from "../certificate-account.ts"
 import { certificateFolder } from "../certificates.ts"
+import { setDomain } from "./dashboard-domain.ts"
 
 /** `url`: that of the dashboard. */
 type Server = { readonly dir: string; readonly url: string }
 
 type Essential = {
-  /** What follows if it is skipped. */
-  readonly without: string
+  /** What follows if it is skipped; absent if that needs no warning. */
+  readonly without?: string
   readonly isSet: (server: Server) => boolean | Promise<boolean>
   readonly ask: (server: Server) => Promise<void>
 }
@@ -46,17 +48,27 @@ const essentials: readonly Essential[] = [
   },
   {
     without: "The dashboard has no users, so only the server's token signs in.",
-    isSet: (server) => accessIn(server).people.length > 0 || accessIn(server).provider !== undefined,
+    isSet: hasUsers,
     ask: askForUser,
   },
+  {
+    // Without users, nobody could sign in there.
+    isSet: (server) => Boolean(accessIn(server).domain) || !hasUsers(server),
+    ask: askForDomain,
+  },
 ]
+
+function hasUsers(server: Server): boolean {
+  const { people, provider } = accessIn(server)
+  return people.length > 0 || provider !== undefined
+}
 
 /** Asks only for what is not set, so it replaces nothing. Returns the consequences of what was skipped. */
 export async function askForEssentials(server: Server): Promise<readonly string[]> {
   const skipped: string[] = []
   for (const { without, isSet, ask } of essentials) {
     if (!(await isSet(server))) await untilAccepted(() => ask(server))
-    if (!(await isSet(server))) skipped.push(without)
+    if (without !== undefined && !(await isSet(server))) skipped.push(without)
   }
   return skipped
 }
@@ -117,4 +129,11 @@ async function askForUser({ dir }: Server): Promise<void> {
   if (!name) return
   await setUser(name, { dir, role: "administer" })
   await setReading("people", { dir })
+}
+
+async function askForDomain({ dir }: Server): Promise<void> {
+  const text = await askText(
+    "A domain for the dashboard, so that your phone can open it, such as immunity.example.com (empty: SSH tunnel only)",
+  )
+  if (text) await setDomain(dir, dashboardDomainOf(text, "the domain"))
 }

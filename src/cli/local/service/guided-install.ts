@@ -11,6 +11,7 @@ import { exit, Stop } from "../../../lib/exit.ts"
 import { line } from "../../../lib/terminal.ts"
 import { askText, askYesOrNo, untilAccepted } from "../../prompts.ts"
 import { isOrdinaryServer, printNextStep, recover } from "../backup/recover.ts"
+import { reportDomain } from "./dashboard-domain.ts"
 import { askForEssentials } from "./essentials.ts"
 import { locationProblem } from "./hidden-paths.ts"
 import { missingPrograms, offerPrograms } from "./programs.ts"
@@ -47,6 +48,7 @@ export async function installWithQuestions(): Promise<void> {
   line()
   line(`Immunity is running. To open its dashboard at ${url}, run on your own computer:`)
   line(`  ssh -N -L ${port}:127.0.0.1:${port} ${process.env.SUDO_USER ?? "root"}@THIS-SERVER`)
+  await reportDomain(dir, settings.port, true)
   const warnings = [
     ...(await missingPrograms()).map(({ title, purpose }) => `${title} is missing; install it ${purpose}.`),
     ...skipped.map((consequence) => `${consequence} To change that, repeat this command.`),

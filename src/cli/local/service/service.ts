@@ -28,6 +28,7 @@ import { exit, Stop } from "../../../lib/exit.ts"
 import { findNamespaces } from "../../../preflight/throwaway/namespaces.ts"
 import { consent } from "../../consent.ts"
 import { allowNamespaces, disallowNamespaces } from "./apparmor.ts"
+import { domainOption, reportDomain, setDomain } from "./dashboard-domain.ts"
 import { locationProblem } from "./hidden-paths.ts"
 import { type ServiceSettings, unitNames, unitsFor } from "./units.ts"
 
@@ -42,11 +43,13 @@ type ServiceOptions = Partial<ComputeFlags> & {
 
 type Where = { readonly user?: boolean }
 
-export type InstallOptions = ServiceOptions & Where & { readonly print?: boolean; readonly yes?: boolean }
+export type InstallOptions = ServiceOptions &
+  Where & { readonly dashboardDomain?: string; readonly print?: boolean; readonly yes?: boolean }
 
 /** Writes the units that differ, and starts what does not run yet. Prints them instead with `print`. */
 export async function installService(options: InstallOptions): Promise<void> {
-  const { user = false, print = false, yes = false, ...given } = options
+  const { user = false, print = false, yes = false, dashboardDomain, ...given } = options
+  const domain = dashboardDomain === undefined ? undefined : domainOption(dashboardDomain)
   const kept: ServiceOptions = {
     ...settingsIn(folderOf(user)),
     ...given,
@@ -62,13 +65,31 @@ export async function installService(options: InstallOptions): Promise<void> {
     return
   }
   if (problem !== undefined) throw new Stop(exit.usage, problem)
+  if (domain !== undefined && settings.joined)
+    throw new Stop(
+      exit.usage,
+      `--dashboard-domain ${dashboardDomain}: this server has joined another and has no dashboard; run the command on the control plane's server`,
+    )
   makeFolder(settings.dir, agentFolderMode())
   if (!settings.joined) foldersIn(settings.dir)
+  if (domain !== undefined) await setDomain(settings.dir, domain)
   const changed = write(folderOf(user), units)
   await prepareIsolation(user, yes)
+  start(user, units, changed)
+  if (!domain) return
+  await reportDomain(settings.dir, settings.port, runs(user))
+  if (kept.publicUrl !== undefined)
+    process.stdout.write(
+      `Notifications keep linking to ${kept.publicUrl}; to change that, add --public-url https://${domain}\n`,
+    )
+}
+
+function start(user: boolean, units: ReadonlyMap<string, string>, changed: readonly string[]): void {
   if (!runs(user)) {
-    const start = `${systemctl(user).join(" ")} enable --now ${[...units.keys()].join(" ")}`
-    process.stdout.write(`systemd is not running, so the units were not started. Start them with: ${start}\n`)
+    const command = `${systemctl(user).join(" ")} enable --now ${[...units.keys()].join(" ")}`
+    process.stdout.write(
+      `systemd is not running, so the units were not started. Start them with: ${command}\n`,
+    )
     return
   }
   const wasActive = changed.filter((name) => isActive(user, name))

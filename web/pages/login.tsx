@@ -1,6 +1,7 @@
 import type { VNode } from "preact"
 import type { PageProps } from "../../src/api/contract/pages.ts"
 import { Layout } from "../layout.tsx"
+import { capitalize } from "../words.ts"
 
 export function LoginPage(props: PageProps<"login">): VNode {
   const { to, provider, hasUsers, acceptsToken, problem } = props
@@ -10,7 +11,7 @@ export function LoginPage(props: PageProps<"login">): VNode {
         <h1>Sign in</h1>
         {problem && (
           <p class="notice bad" role="alert">
-            {problem}
+            {capitalize(problem)}
           </p>
         )}
         {!hasUsers && !acceptsToken && (

@@ -10,7 +10,7 @@ export const noBrowser = existsSync(executablePath)
   : `${executablePath} is not installed; the pages were not looked at. Install Debian's package chromium.`
 
 /** A browser that asks nothing of any other address than those it is sent to. */
-export const openBrowser = (): Promise<Browser> =>
+export const openBrowser = (...args: readonly string[]): Promise<Browser> =>
   chromium.launch({
     executablePath,
     args: [
@@ -20,6 +20,7 @@ export const openBrowser = (): Promise<Browser> =>
       "--disable-background-networking",
       "--disable-component-update",
       "--disable-sync",
+      ...args,
     ],
   })
 

@@ -3,6 +3,7 @@ import { rename, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { connect, type TLSSocket } from "node:tls"
 import { describe, expect, it, onTestFinished } from "vitest"
+import { dashboardApp } from "../../lib/dashboard-route.ts"
 import { testFolder } from "../../testing/folders.ts"
 import { until } from "../../testing/wait.ts"
 import { first, second } from "../certificates.fixture.ts"
@@ -68,6 +69,16 @@ describe("clients over TLS", () => {
     expect(client.socket.alpnProtocol).toBe("http/1.1")
     expect(await client.send("/a")).toContain("https /a")
     expect(await client.send("/b")).toContain("https /b")
+  })
+
+  it("do not reach an application under the dashboard's domain, whose cookie they send to every port", async () => {
+    const { router, address, echo } = await secureRouter()
+    const route = routeTo([pool("dashboard", 100, await instance((_, response) => response.end()))])
+    const routes = [{ ...route, route: `${dashboardApp}/domain`, hosts: ["ops.test"] }]
+    await router.control("PUT", "/table", { app: dashboardApp, epoch: 1, generation: 1, routes })
+    expect((await secureFetch(address, "ops.test")).status).toBe(503)
+    expect(echo.seen).toEqual([])
+    expect((await secureFetch(address, "shop.test")).status).toBe(200)
   })
 
   it("clients without TLS are disconnected without affecting others", async () => {

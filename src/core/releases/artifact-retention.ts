@@ -1,6 +1,6 @@
 import { suspectsOf } from "../evolve/bisection.ts"
-import type { Digest } from "../model/ids.ts"
-import type { Application, Release } from "../state/application.ts"
+import type { Digest, ServerName } from "../model/ids.ts"
+import type { Application, Region, Release } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import { placesOf, poolsIn, releasesIn } from "../state/places.ts"
 import { terminal } from "../state/rollout.ts"
@@ -51,3 +51,12 @@ export function artifactGone(app: Application, release: Release): string | undef
     "region are kept. To rebuild it, push a commit that reverts to it"
   )
 }
+
+/** A server of the region that is in use and has lost the artifact. */
+export const serverWithout = (
+  { lostArtifacts, left }: Application,
+  { policy }: Region,
+  { digest }: Release,
+): ServerName | undefined =>
+  lostArtifacts &&
+  policy.servers.find((server) => !left?.[server] && lostArtifacts.byServer[server]?.includes(digest))

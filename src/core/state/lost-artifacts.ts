@@ -1,6 +1,6 @@
+import type { BuiltImage } from "../model/built-image.ts"
 import type { Digest, JobId, ReleaseId, ServerName } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
-import type { Application, Region, Release } from "./application.ts"
 
 /** Artifacts that servers should have and no longer do, as after `docker system prune`. */
 export type LostArtifacts = {
@@ -32,15 +32,8 @@ export type LostArtifactEvent =
   | {
       readonly type: "artifact-recovered"
       readonly release: ReleaseId
-      readonly rebuilt?: Pick<Release, "digest" | "bytes" | "image"> | undefined
+      readonly rebuilt?:
+        | { readonly digest: Digest; readonly bytes: number; readonly image?: BuiltImage }
+        | undefined
     }
   | { readonly type: "artifact-recovery-failed"; readonly release: ReleaseId; readonly because: string }
-
-/** A server of the region that is in use and has lost the artifact. */
-export const serverWithout = (
-  { lostArtifacts, left }: Application,
-  { policy }: Region,
-  { digest }: Release,
-): ServerName | undefined =>
-  lostArtifacts &&
-  policy.servers.find((server) => !left?.[server] && lostArtifacts.byServer[server]?.includes(digest))

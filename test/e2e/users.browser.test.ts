@@ -102,7 +102,7 @@ describe.skipIf(noBrowser !== undefined)("users who sign in", () => {
     )
     const ana = await (await browser.newContext()).newPage()
     await withPassword(ana, "Ana", "not her password")
-    expect(await ana.locator("h1").innerText()).toContain("Incorrect username or password")
+    expect(await ana.getByRole("alert").innerText()).toContain("Incorrect username or password")
     await withPassword(ana, "Ana", password)
     expect(await ana.locator("header").innerText()).toContain("Ana")
     expect(await approve(ana, number)).toMatch(/wrote or configured this release, so you cannot approve it/)

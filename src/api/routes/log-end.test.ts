@@ -8,7 +8,7 @@ const partsWith = (
   journals: Readonly<Record<string, readonly Recorded[]>> = {},
 ) =>
   ({
-    engine: { apps: () => Object.keys(journals) },
+    engine: { apps: () => Object.keys(journals), state: () => undefined },
     journal: { read: async (app: string) => journals[app] },
     agents: new Map([
       [

@@ -51,7 +51,7 @@ export async function prepareService(folder: string, request: ServiceRequest): P
   ]
   await writeFile(join(folder, "create.sql"), creations.join("\n"))
   await chmod(join(folder, "create.sql"), 0o644)
-  const client = sql ? `${sql.client} ${sql.systemDatabase}` : "true"
+  const client = sql ? `${sql.client} ${sql.systemDatabase}` : isListening(socket)
   const command = commandFor(name, {
     server,
     probe: `[ -S "$SOCKETS/${socket}" ] && ${client}`,
@@ -61,6 +61,10 @@ chmod 777 "$SOCKETS/${socket}"`,
   })
   return { command, env: {} }
 }
+
+/** MongoDB creates its socket before it opens its storage, and listens afterwards. The flags 00010000 mark a listener. */
+const isListening = (socket: string): string =>
+  `(while read -r _ _ _ flags _ _ _ path; do [ "$flags $path" != "00010000 $SOCKETS/${socket}" ] || exit 0; done </proc/net/unix; exit 1)`
 
 /**
  * Runs a declared engine with the code that a region uses, so that it has the same login, locale and features.

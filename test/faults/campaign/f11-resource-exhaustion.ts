@@ -18,8 +18,10 @@ async function flood(findings: Findings, scale: Scale): Promise<void> {
     await testbed.begin({ commandsEveryMs: 500 })
     await cluster.climb(cluster.commit("a line of 100 MB", "flood-log"), "succeeded")
     await cluster.climb(cluster.commit("a test of 1 GB", "flood-test"), "succeeded")
-    const excused = testbed.excuse(/^502 reset/)
-    const hungry = await cluster.climb(cluster.commit("hungry", "leak"), ["failed", "rolled-back"])
+    const commit = cluster.commit("hungry", "leak")
+    // A response that the killed instance has begun cannot become a 502.
+    const excused = testbed.excuse(new RegExp(`^(502 reset|broken off by ${commit.slice(0, 7)})`))
+    const hungry = await cluster.climb(commit, ["failed", "rolled-back"])
     excused()
     findings.figures.hungryInstance = hungry
     findings.runs = 3

@@ -102,6 +102,9 @@ function beUsers(address: string, perSecond: number): void {
       }
       if (failed.length < 10_000) failed.push({ at, until, method, kind, why })
     }
+    let begunBy: unknown
+    const fail = ({ message }: Error) =>
+      end(begunBy === undefined ? message : `broken off by ${begunBy}: ${message}`)
     const outgoing = request(
       {
         host,
@@ -116,7 +119,8 @@ function beUsers(address: string, perSecond: number): void {
         const parts: Buffer[] = []
         const { "x-release": release, "x-immunity-router": router } = response.headers
         response.on("data", (part: Buffer) => parts.push(part))
-        response.on("error", (error) => end(`broken off: ${error.message}`))
+        begunBy = release
+        response.on("error", fail)
         response.on("end", () => {
           const text = Buffer.concat(parts).toString("utf8")
           if (typeof release !== "string") return end(`${response.statusCode} ${String(router ?? text)}`)
@@ -132,7 +136,7 @@ function beUsers(address: string, perSecond: number): void {
       },
     )
     outgoing.on("timeout", () => outgoing.destroy(new Error("no answer within 15 s")))
-    outgoing.on("error", (error) => end(error.message))
+    outgoing.on("error", fail)
     outgoing.end(body)
   }
 

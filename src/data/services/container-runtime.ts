@@ -7,7 +7,7 @@ import { EngineRefused } from "../../providers/containers/wire.ts"
 import { engineOf } from "../engines/index.ts"
 import { importFile, lockStorage } from "../engines/shell.ts"
 import { containerOf, containersOf, networkOf, nobody } from "./containers.ts"
-import { expectNewContainer, fillContainer, hasFilesInLayer, saveLayer } from "./layer.ts"
+import { expectNewContainer, fillContainer, saveLayer } from "./layer.ts"
 import type { Software } from "./records.ts"
 import {
   findProgram,
@@ -163,11 +163,12 @@ export async function startContainer(
   })
 }
 
-/** Leaves only the storage of a stopped service. A container with files outside its volumes stays, because it is their safest copy. */
-export async function removeStoppedContainer(service: StoredService, signal: AbortSignal): Promise<void> {
-  if (service.storage.software.kind !== "image" || (await hasFilesInLayer(service, signal))) return
-  const containers = await containersOf(service)
+/** Only that of a database, which each start replaces anyway. Any other may hold the only copy of files outside its volumes. */
+export async function removeStoppedContainer(service: StoredService): Promise<void> {
+  const { software, definition } = service.storage
+  if (software.kind !== "image" || !definition.engine) return
+  const [containers, network] = [await containersOf(service), networkOf(service).name]
   await containers.remove(containerOf(service), 0)
-  // The region's other containers may still use it.
-  await containers.removeNetwork(networkOf(service).name).catch(() => undefined)
+  // The engine would also remove the network of a stopped container, which could then never start again.
+  if (!(await containers.hasContainersIn(network))) await containers.removeNetwork(network)
 }

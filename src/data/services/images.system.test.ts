@@ -7,6 +7,7 @@ import { ServiceContainers } from "../../providers/containers/service-containers
 import { testFolder } from "../../testing/folders.ts"
 import { serviceSpec } from "../../testing/service-specs.ts"
 import { restoreServices, saveServices } from "../backup/services.ts"
+import { containerOf, containersOf, networkOf } from "./containers.ts"
 import { runningService } from "./services.fixture.ts"
 
 const engine = await realEngine()
@@ -173,6 +174,19 @@ process.setuid(1234)`,
     await search.becomes({ state: "ready" })
     expect(await (await fetch(`http://127.0.0.1:${port}`)).text()).toBe("aa,aa,")
     expect(engine.command("ps", "--all")).not.toContain("shop.before")
+  })
+
+  it("keeps its container when it is stopped, and still counts as a user of its network", async () => {
+    const search = await runningService(serviceSpec(definition, { region: "resting" }), engine.socket)
+    await search.ready()
+    await search.apply({ state: "stopped", hasData: true })
+    await search.becomes({ state: "stopped" })
+    expect(engine.command("ps", "--all")).toContain("shop.resting")
+    const service = await search.local()
+    const containers = await containersOf(service)
+    expect(await containers.hasContainersIn(networkOf(service).name)).toBe(true)
+    await containers.remove(containerOf(service), 0)
+    expect(await containers.hasContainersIn(networkOf(service).name)).toBe(false)
   })
 
   it("says why it exits, and leaves nothing behind with its preview", async () => {

@@ -86,11 +86,6 @@ export async function layerWarning(service: StoredService, signal: AbortSignal):
     : undefined
 }
 
-/** Saved files count too: a new container would get them, although the present one may have deleted them. */
-export const hasFilesInLayer = async (service: StoredService, signal: AbortSignal): Promise<boolean> =>
-  existsSync(savedIn(service)) ||
-  ((await findInLayer(service, volumesOf(service), signal))?.paths.length ?? 0) > 0
-
 /** Replaces the saved files with those of the present container, if there is one. `next` will get them. */
 export async function saveLayer(service: StoredService, signal: AbortSignal, next = service): Promise<void> {
   const found = await findInLayer(service, volumesOf(next), signal)

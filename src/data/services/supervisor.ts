@@ -183,7 +183,7 @@ export class ServiceSupervisor {
     if (this.#health?.state !== "stopped") {
       await this.stopServer()
       const stored = await storedService(this.#service)
-      if (stored) await removeStoppedContainer(stored, signal).catch(unlessEngineIsGone(stored))
+      if (stored) await removeStoppedContainer(stored).catch(unlessEngineIsGone(stored))
     }
     if (state === "deleted") {
       await deleteStorage(this.#service)

@@ -10,7 +10,7 @@ import { setRaw } from "../../lib/raw-terminal.ts"
 import { SerialQueue } from "../../lib/serial-queue.ts"
 import type { ContainerFiles, ExecResult, FileChange } from "../../ports/containers.ts"
 import type { BindMount } from "./allowlist.ts"
-import { Changes, Created, Inspected, InspectedImage } from "./api-schemas.ts"
+import { Changes, Created, Inspected, InspectedImage, Listed } from "./api-schemas.ts"
 import { changeOf } from "./compare.ts"
 import { EngineApi } from "./engine-api.ts"
 import { factsAt, putArchive } from "./files.ts"
@@ -118,6 +118,13 @@ export class ServiceContainers {
         await this.#api.send({ method: "POST", path: "/networks/create", body, signal: soon() }, [409])
       return Name
     })
+  }
+
+  /** Stopped ones count too. */
+  async hasContainersIn(network: string): Promise<boolean> {
+    const query = { all: "true", filters: JSON.stringify({ network: [this.#prefix + network] }) }
+    const request = { method: "GET", path: "/containers/json", query, signal: soon() } as const
+    return (await this.#api.call(Listed, request)).length > 0
   }
 
   /** Leaves a network that is still in use. */

@@ -11,6 +11,10 @@ const queryDelay: Duration = 50
 /** A routing change can hold requests for seconds, and the control plane must not lose sight of the server. */
 const maxRoutingWait: Duration = 1_000
 
+/** A comparison reads an application's counters twice a second, and otherwise they are read every ten seconds. */
+const comparisonGap: Duration = 3_000
+const idleReadingAge: Duration = 5_000
+
 /** The factor by which periodic work is spread out, after one more sample of the event loop's utilization. */
 export function nextSlowdown(slowdown: number, busyShare: number): number {
   if (busyShare > utilization.high) return Math.min(maxSlowdown, slowdown * 1.5)
@@ -22,6 +26,8 @@ export class LoadGovernor {
   readonly #clock: Clock
   readonly #busyShare: () => number
   readonly #routing = new Set<Promise<unknown>>()
+  readonly #countedAt = new Map<string, Duration>()
+  #comparedAt = Number.NEGATIVE_INFINITY
   #slowdown = 1
   #sampledAt: Duration
 
@@ -47,6 +53,20 @@ export class LoadGovernor {
     now: () => this.#clock.now(),
     mono: () => this.#clock.mono(),
     sleep: (forMs, signal) => this.#clock.sleep(aligned(forMs, this.#clock.mono()) * this.slowdown, signal),
+  }
+
+  /** Call it when the counters of these applications are requested. */
+  noteCounting(apps: readonly string[]): void {
+    const now = this.#clock.mono()
+    for (const app of apps) {
+      if (now - (this.#countedAt.get(app) ?? Number.NEGATIVE_INFINITY) < comparisonGap) this.#comparedAt = now
+      this.#countedAt.set(app, now)
+    }
+  }
+
+  /** How old a reading of the instances' resources may be. A comparison needs each one fresh. */
+  get maxReadingAge(): Duration {
+    return this.#clock.mono() - this.#comparedAt < 2 * comparisonGap ? 0 : idleReadingAge
   }
 
   /** Gives a routing change precedence over the queries that have not begun. */

@@ -32,7 +32,10 @@ export function queries(
   const readings = batched(context, (apps, limit) => router.counters(limit, apps))
   return {
     observe: async (apps, signal) => about(new Set(apps), await reports.request(apps, signal)),
-    counters: async (apps, signal) => countersAbout(new Set(apps), await readings.request(apps, signal)),
+    async counters(apps, signal) {
+      governor.noteCounting(apps)
+      return countersAbout(new Set(apps), await readings.request(apps, signal))
+    },
     async news(since, signal, within = 0) {
       if (within > 0) await changeSignal.waitForChange(changes.countAt(since), within, signal)
       const { count } = changeSignal

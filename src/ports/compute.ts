@@ -107,7 +107,8 @@ export interface Compute {
   wasKilled?(id: InstanceId): boolean
   /** The streams of a task that was started with a `session`. Absent: it has no input, and writes a log. */
   streams?(id: InstanceId): TaskStreams | undefined
-  list(signal: AbortSignal): Promise<readonly RunningInstance[]>
+  /** With `maxAge`, the use of resources may be that old. Starts and exits are always current. */
+  list(signal: AbortSignal, maxAge?: Duration): Promise<readonly RunningInstance[]>
   /** Whether `list` lacks an instance only because it is outdated. It asks the platform, and rejects without a response. */
   isUnlisted?(id: InstanceId, signal: AbortSignal): Promise<boolean>
   /** Problems of this server that do not stop instances, each with the fix; known after the first `list`. */

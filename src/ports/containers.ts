@@ -229,6 +229,8 @@ export interface Containers {
    */
   find(name: string, signal: AbortSignal): Promise<Container | undefined>
   list(signal: AbortSignal): Promise<readonly Container[]>
+  /** A number that changes when any container does; undefined if the engine does not report that. */
+  changes(): number | undefined
   /** Drift from the spec and the image; entries that start with a slash are paths. */
   differences(id: string, spec: ContainerSpec, signal: AbortSignal): Promise<readonly Difference[]>
   files(id: string, signal: AbortSignal): Promise<ContainerFiles>

@@ -47,8 +47,8 @@ export class InstanceMonitor {
 
   /** The provider's instances, without tasks. */
   async list(signal: AbortSignal): Promise<readonly RunningInstance[]> {
-    const { compute, tasks } = this.#context
-    const listed = (await compute.list(signal)).filter(({ id }) => !tasks.has(id))
+    const { compute, tasks, governor } = this.#context
+    const listed = (await compute.list(signal, governor.maxReadingAge)).filter(({ id }) => !tasks.has(id))
     for (const { id } of listed) this.#lost.delete(id)
     return [...listed, ...this.#lost.values()]
   }
@@ -146,9 +146,9 @@ export class InstanceMonitor {
   }
 
   #check(): void {
-    const { compute, groups, tasks, clock } = this.#context
+    const { compute, groups, tasks, clock, governor } = this.#context
     const signal = AbortSignal.timeout(5_000)
-    void Promise.all([compute.list(signal), groups?.observe(signal)])
+    void Promise.all([compute.list(signal, governor.maxReadingAge), groups?.observe(signal)])
       .then(([all]) => {
         for (const instance of all) if (!tasks.has(instance.id)) this.#watch(instance)
         if (!compute.continuesLogs) this.#logs.apply(this.runningIds(all), clock.now())

@@ -21,6 +21,8 @@ export type Scripts = {
   /** Succeeds once the application could sign in. */
   readonly probe: string
   readonly probeIntervalMs: number
+  /** Bytes to which a running server responds without a login, and without a line in its log. They stand in for most probes. */
+  readonly ping?: Uint8Array | undefined
   /** Prints the names of the running server's databases that have tables. Absent if they have no names. */
   readonly listDatabases?: string
   /** Prints the lines `fault` for the running server. Absent if its files do not depend on the machine's libraries. */

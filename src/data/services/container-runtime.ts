@@ -56,7 +56,7 @@ export class ContainerRuntime implements Runtime {
   }
 
   async isRunning(): Promise<boolean> {
-    const found = await (await containersOf(this.#service)).find(this.#name)
+    const found = await (await containersOf(this.#service)).poll(this.#name)
     this.#unpublishedAt = found?.unpublishedAt
     return found?.isRunning === true && found.revision === this.#service.storage.id
   }

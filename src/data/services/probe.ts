@@ -9,13 +9,18 @@ const timeoutMs = 30_000
 /** Docker accepts a connection to a published port itself, and closes it if nothing listens inside. */
 const staysOpenMs = 500
 
-const usualIntervalMs = 15_000
+export const usualIntervalMs = 15_000
+/** A server also responds to a ping while it recovers its data, which only a probe notices. */
+const longestPingingMs = 120_000
+const pingTimeoutMs = 2_000
 
 export type Probed = {
   /** Why the service cannot be used; undefined if it can. */
   readonly problem: string | undefined
   /** When a service that stays ready is due for its next probe. */
   readonly nextInMs: number
+  /** It has also passed its own health check. */
+  readonly isHealthy: boolean
 }
 
 /** Probes a running service. */
@@ -29,14 +34,32 @@ export async function probe(service: StoredService, signal: AbortSignal): Promis
     const problem = (await acceptsConnections(service.record.port))
       ? unhealthy
       : `nothing listens on its port ${service.storage.definition.port}`
-    return { problem, nextInMs: usualIntervalMs }
+    return { problem, nextInMs: usualIntervalMs, isHealthy: problem === undefined }
   }
   const output = runtime.run(`exec >&2; ${scripts.probe}`, limit())
   const problem = await buffer(output).then(() => undefined, errorText)
   // A database's own check may initiate a replica set. It must therefore reach the real server, which only our probe
   // tells from an entrypoint's temporary one, and it is repeated soon if it fails.
   const hasPassedBoth = problem === undefined && (await checkHealth()) === undefined
-  return { problem, nextInMs: hasPassedBoth ? scripts.probeIntervalMs : usualIntervalMs }
+  return {
+    problem,
+    nextInMs: hasPassedBoth ? scripts.probeIntervalMs : usualIntervalMs,
+    isHealthy: hasPassedBoth,
+  }
+}
+
+/** Whether a database that has passed a probe recently still responds, which costs a hundredth of running a command in its container. */
+export function respondsToPing({ storage, record }: StoredService, probedAt: number): Promise<boolean> {
+  const ping = scriptsOf(storage)?.ping
+  if (!ping || storage.software.kind !== "image" || performance.now() - probedAt >= longestPingingMs)
+    return Promise.resolve(false)
+  return new Promise((resolve) => {
+    const socket = connect({ host: "127.0.0.1", port: record.port, timeout: pingTimeoutMs }, () =>
+      socket.write(ping),
+    )
+    socket.on("data", () => resolve(true)).on("close", () => resolve(false))
+    for (const event of ["data", "timeout", "error"]) socket.on(event, () => socket.destroy())
+  })
 }
 
 export const acceptsConnections = (port: number): Promise<boolean> =>

@@ -21,7 +21,7 @@ import { deleteFolder } from "./delete-folder.ts"
 import { saveLayer } from "./layer.ts"
 import { LoopbackForwarder } from "./loopback-forwarder.ts"
 import { acceptOffer, offeredProof } from "./offer.ts"
-import { acceptsConnections, probe } from "./probe.ts"
+import { acceptsConnections, probe, respondsToPing, usualIntervalMs } from "./probe.ts"
 import {
   deletionMarkIn,
   incomingIn,
@@ -58,6 +58,7 @@ export class ServiceSupervisor {
   /** Of the present attempt to become ready. */
   #startedAt: number | undefined
   #probeAt = 0
+  #passedAt = Number.NEGATIVE_INFINITY
   #retryAt = 0
   #redefineAt = 0
   readonly #log = new ServiceLog()
@@ -278,8 +279,12 @@ export class ServiceSupervisor {
     await this.#keepRelay(stored).catch(unlessEngineIsGone(stored))
     const wasReady = this.#health?.state === "ready"
     if (wasReady && performance.now() < this.#probeAt) return this.#ready(stored, signal)
+    if (wasReady && (await respondsToPing(stored, this.#passedAt))) {
+      this.#probeAt = performance.now() + usualIntervalMs
+      return this.#ready(stored, signal)
+    }
     // A single failure of a server that was ready is checked again.
-    const { problem, nextInMs } = await probe(stored, signal).then((found) =>
+    const { problem, nextInMs, isHealthy } = await probe(stored, signal).then((found) =>
       found.problem && wasReady ? probe(stored, signal) : found,
     )
     signal.throwIfAborted()
@@ -291,6 +296,7 @@ export class ServiceSupervisor {
     }
     if (!stored.storage.hasData) await writeStorage(stored.folder, { ...stored.storage, hasData: true })
     this.#probeAt = performance.now() + nextInMs
+    if (isHealthy) this.#passedAt = performance.now()
     this.#startedAt = undefined
     this.#failures = 0
     return this.#ready(stored, signal)

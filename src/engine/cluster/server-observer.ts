@@ -10,6 +10,8 @@ import type { ClusterView } from "./cluster-view.ts"
 
 /** Batches that may be open at once on a server that does not respond. */
 const maxOpen = 4
+/** Without another server, nothing is gained by giving up on a busy one. One whose agent is gone fails at once. */
+const patienceWithOnlyServer = 6
 /** Applications per request, to keep responses small. */
 const maxBatchSize = 200
 
@@ -102,7 +104,12 @@ export class ServerObserver {
   }
 
   #timed<T>(call: (limit: AbortSignal) => Promise<T>): Promise<T> {
-    const { clock, pace } = this.#parts
-    return withTimeout(clock, pace.call, undefined, (limit) => unlessAborted(call(limit), limit))
+    const { clock, pace, agents } = this.#parts
+    return withTimeout(
+      clock,
+      pace.call * (agents.size > 1 ? 1 : patienceWithOnlyServer),
+      undefined,
+      (limit) => unlessAborted(call(limit), limit),
+    )
   }
 }

@@ -28,10 +28,13 @@ export function sideBySide({ dir, processes, containers: open }: SideBySideParts
   const ownerOf = async (id: string): Promise<Compute> => (specs.has(id) ? containers() : processes)
 
   /** An engine that has been down since the agent started must not hide processes, nor containers that still run. */
-  async function listContainers(signal: AbortSignal): Promise<readonly RunningInstance[]> {
+  async function listContainers(
+    signal: AbortSignal,
+    maxAge: number | undefined,
+  ): Promise<readonly RunningInstance[]> {
     let found: readonly RunningInstance[]
     try {
-      found = specs.isEmpty() ? [] : await (await containers()).list(signal)
+      found = specs.isEmpty() ? [] : await (await containers()).list(signal, maxAge)
     } catch (error) {
       engineProblem = `Containers cannot be started or stopped: ${errorText(error)}.`
       const known = ((await readJson(listFile)) ?? []) as readonly RunningInstance[]
@@ -64,7 +67,8 @@ export function sideBySide({ dir, processes, containers: open }: SideBySideParts
     stop: async (id, grace, signal) => (await ownerOf(id)).stop(id, grace, signal),
     wasKilled: (id) => (processes.wasKilled?.(id) || opened?.wasKilled?.(id)) ?? false,
     forget: async (id) => (await ownerOf(id)).forget(id),
-    list: async (signal) => (await Promise.all([processes.list(signal), listContainers(signal)])).flat(),
+    list: async (signal, maxAge) =>
+      (await Promise.all([processes.list(signal), listContainers(signal, maxAge)])).flat(),
     isUnlisted: async (id, signal) => (await ownerOf(id)).isUnlisted?.(id, signal) ?? false,
     streams: (id) => processes.streams?.(id) ?? opened?.streams?.(id),
     warnings: () => [

@@ -186,7 +186,15 @@ class DockerEngine extends DockerImages implements Containers {
     return found && containerOf(found, this.#host)
   }
 
+  changes(): number | undefined {
+    return this.api.changes()
+  }
+
   async list(signal: AbortSignal): Promise<readonly Container[]> {
+    return this.api.untilChange(`containers ${this.owner} ${this.#host}`, () => this.#list(signal))
+  }
+
+  async #list(signal: AbortSignal): Promise<readonly Container[]> {
     const filters = JSON.stringify({ label: [`${ownerLabel}=${this.owner}`] })
     const query = { all: "true", filters }
     const listed = await this.api.call(Listed, { method: "GET", path: "/containers/json", query, signal })

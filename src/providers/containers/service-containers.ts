@@ -139,6 +139,11 @@ export class ServiceContainers {
     return loopbackPortsOf(this.#api, soon())
   }
 
+  /** For the supervisor, which asks every second. */
+  poll(name: string): Promise<Found | undefined> {
+    return this.#api.untilChange(this.#path(name), () => this.find(name))
+  }
+
   async find(name: string): Promise<Found | undefined> {
     const found = await this.#api.find(Inspected, {
       method: "GET",

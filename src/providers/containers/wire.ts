@@ -7,6 +7,11 @@ const ours = "1.41"
 /** The versions that other engines require, by their sockets. */
 const agreed = new Map<string, string>()
 
+const changesBySocket = new Map<string, number>()
+
+/** How many requests of this process have been answered that may have changed a container. */
+export const changesRequested = (socketPath: string): number => changesBySocket.get(socketPath) ?? 0
+
 /** A response that is not a success. */
 export class EngineRefused extends Error {
   readonly status: number
@@ -142,6 +147,8 @@ function send(
       { socketPath, method: call.method, path, headers, signal: call.signal, agent: false },
       (response) => {
         const status = response.statusCode ?? 0
+        if (call.method !== "GET" && call.method !== "HEAD" && !/\/exec(\/|$)/.test(call.path))
+          changesBySocket.set(socketPath, changesRequested(socketPath) + 1)
         endsWith(response, call)
         if (status < 400) return resolve(response)
         textOf(response).then((text) => reject(new EngineRefused(status, messageIn(text))), reject)

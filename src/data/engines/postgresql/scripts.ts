@@ -44,6 +44,8 @@ exec postgres -D db "$@" -h "$BIND" -p "$PORT" -k "$SOCKETS"`,
   // It needs no connection slot, of which the application may have taken all.
   probe: `${pgLogin}; exec pg_isready -d postgres -t 20`,
   probeIntervalMs: 15_000,
+  // GSSENCRequest, the request for encryption with GSSAPI.
+  ping: Buffer.from("0000000804d21630", "hex"),
   listDatabases: `${pgLogin}; ${inEachDatabase(app, nameIfUsedSql)}`,
   findFaults: `${pgLogin}; ${inEachDatabase(app, faultsSql)}`,
   dump: `${pgLogin}; exec pg_dumpall`,

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { listOf } from "../../../core/model/format-numbers.ts"
 import type { Clock } from "../../../ports/clock.ts"
 import type { Listener } from "../../../ports/compute.ts"
@@ -19,11 +19,15 @@ type Result = {
 /** A check that fails is repeated at least this often, so that a long interval hides nothing. */
 const retryInterval = { starting: 1_000, running: 5_000 }
 
+const listeningRecheck = 30_000
+const settleTime = 60_000
+
 /** The health of the containers of one group. */
 export class MemberHealth {
   readonly #commands: HealthCommands
   readonly #clock: Clock
   readonly #results = new Map<string, Result>()
+  readonly #listening = new Map<string, { readonly at: number; readonly listeners: readonly Listener[] }>()
   /** They are hidden from an agent that runs in a container itself. */
   #seesSockets = false
 
@@ -39,7 +43,7 @@ export class MemberHealth {
   problemOf(member: Member, container: Container, wasReady: boolean): string | undefined {
     const { name, check, listens } = member
     const key = `${name} ${container.startedAt}`
-    const listeners = listens && listenersOfContainer(container, [])
+    const listeners = listens && this.#listenersOf(key, listens, container)
     if (listeners) this.#seesSockets = true
     // The engine reports an exit late, and a container that is gone must not pass for one that cannot be seen.
     else if (listens && this.#seesSockets) return "its process has ended"
@@ -72,6 +76,22 @@ export class MemberHealth {
         .finally(() => Object.assign(result, { at: this.#clock.mono(), running: undefined }))
     const isHealthy = result.hasPassed && result.failures < check.retries
     return isHealthy ? silence : (result.problem ?? "its health check has not finished")
+  }
+
+  /** Reading a table of sockets takes milliseconds, so one that shows no problem is used for a while. */
+  #listenersOf(
+    key: string,
+    listens: readonly number[],
+    container: Container,
+  ): readonly Listener[] | undefined {
+    const [known, at] = [this.#listening.get(key), this.#clock.mono()]
+    if (known && at - known.at < listeningRecheck && existsSync(`/proc/${container.pid}`))
+      return known.listeners
+    const listeners = listenersOfContainer(container, [])
+    const isSettled = this.#clock.now() - container.startedAt > settleTime
+    if (listeners && isSettled && !listeningProblem(listens, listeners, container))
+      this.#listening.set(key, { at, listeners })
+    return listeners
   }
 
   /** Only during the start, because a busy server has waiting connections too. */

@@ -1,4 +1,5 @@
 import type { Compute } from "../../../ports/compute.ts"
+import { reusedWhileIdle } from "../idle-list.ts"
 import type { GroupParts } from "./create.ts"
 import { Groups } from "./groups.ts"
 
@@ -12,7 +13,11 @@ export function withGroups(single: Compute, parts: GroupParts): Compute {
     start: (spec, by, signal) => (spec.run.compose ? groups : single).start(spec, by, signal),
     stop: (id, grace, signal) => ownerOf(id).stop(id, grace, signal),
     forget: (id) => ownerOf(id).forget(id),
-    list: async (signal) => (await Promise.all([single.list(signal), groups.list(signal)])).flat(),
+    list: reusedWhileIdle(
+      async (signal) => (await Promise.all([single.list(signal), groups.list(signal)])).flat(),
+      () => parts.containers.changes(),
+      parts.clock,
+    ),
     warnings: () => groups.warnings(),
     wasKilled: (id) => ownerOf(id).wasKilled?.(id) ?? false,
     isUnlisted: async (id, signal) => ownerOf(id).isUnlisted?.(id, signal) ?? false,

@@ -49,6 +49,7 @@ function essence({
   backups,
   router,
   routerProblem,
+  engineProblem,
 }: Observed): ReadonlyMap<AppName, string> {
   const found = new Map<AppName, string>()
   const add = (app: AppName, what: unknown): void =>
@@ -72,6 +73,7 @@ function essence({
   for (const { app, id, state, outcome, queued } of jobs) add(app, [id, state, outcome, queued])
   for (const [app, { epoch, routes, unserved }] of Object.entries(router?.apps ?? {}))
     add(app, [epoch, routes, unserved, routerProblem])
+  if (engineProblem) for (const app of found.keys()) add(app, engineProblem)
   if (backups) for (const app of found.keys()) add(app, [backups.since, backups.backup, backups.verification])
   return found
 }

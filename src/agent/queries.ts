@@ -103,6 +103,7 @@ async function observe(
   const instances = [...(await monitor.describe(running)), ...(managed?.instances ?? [])]
   const unkeptFiles = compute.unkeptFiles?.() ?? []
   const lostArtifacts = context.lostArtifacts.list()
+  const engineProblem = compute.engineProblem?.()
   const interventions = monitor.interventions(running)
   const disk = statfsSync(context.dir)
   return {
@@ -118,6 +119,7 @@ async function observe(
     ...(interventions.length > 0 && { interventions }),
     jobs: allJobs(context),
     ...routing,
+    ...(engineProblem !== undefined && { engineProblem }),
     ...(context.backups?.report && { backups: context.backups.report }),
     diskFree: disk.bavail * disk.bsize,
     capacity: limitedTo(

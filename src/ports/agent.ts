@@ -114,6 +114,8 @@ export type Observed = {
   /** Undefined if the router is unreachable; `routerProblem` has the reason. */
   readonly router: RouterState | undefined
   readonly routerProblem: string | undefined
+  /** Why its container engine cannot be reached; absent if it can, or if none is in use. */
+  readonly engineProblem?: string | undefined
   /** Absent if it takes none. */
   readonly backups?: BackupReport | undefined
   /** Free bytes on the disk that holds artifacts and logs. */

@@ -111,6 +111,8 @@ export interface Compute {
   list(signal: AbortSignal, maxAge?: Duration): Promise<readonly RunningInstance[]>
   /** Whether `list` lacks an instance only because it is outdated. It asks the platform, and rejects without a response. */
   isUnlisted?(id: InstanceId, signal: AbortSignal): Promise<boolean>
+  /** Why its container engine cannot be reached. */
+  engineProblem?(): string | undefined
   /** Problems of this server that do not stop instances, each with the fix; known after the first `list`. */
   warnings?(): readonly string[]
   /** The configuration that `start` handed over, where the provider can read it back. */

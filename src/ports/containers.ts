@@ -110,6 +110,8 @@ export type Container = {
   readonly innerHost?: string | undefined
   readonly exitCode: number | undefined
   readonly outOfMemory: boolean
+  /** It has ended while its engine was stopped or restarted. */
+  readonly hasEndedWithEngine?: true | undefined
   readonly memoryLimit: number | undefined
 }
 
@@ -229,6 +231,8 @@ export interface Containers {
    */
   find(name: string, signal: AbortSignal): Promise<Container | undefined>
   list(signal: AbortSignal): Promise<readonly Container[]>
+  /** Why the last list could not reach the engine. One that is only slow is no problem. */
+  problem(): string | undefined
   /** A number that changes when any container does; undefined if the engine does not report that. */
   changes(): number | undefined
   /** Drift from the spec and the image; entries that start with a slash are paths. */

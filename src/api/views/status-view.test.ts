@@ -152,6 +152,7 @@ it.each<Subject>([
   { kind: "source-unreadable" },
   { kind: "server-unreachable", server: "a", isUsed: true },
   { kind: "router-degraded", server: "a" },
+  { kind: "engine-unreachable", server: "a" },
   { kind: "fence-failed", server: "a" },
   { kind: "routes-unknown", server: "a" },
   { kind: "job-blocked", job: "j" },

@@ -35,6 +35,7 @@ export type Subject =
   // Servers and routers. `isUsed`: the application has instances or routes there, or may place instances there.
   | { readonly kind: "server-unreachable"; readonly server: ServerName; readonly isUsed: boolean }
   | { readonly kind: "router-degraded"; readonly server: ServerName }
+  | { readonly kind: "engine-unreachable"; readonly server: ServerName }
   | { readonly kind: "fence-failed"; readonly server: ServerName }
   | { readonly kind: "routes-unknown"; readonly server: ServerName }
   | { readonly kind: "sessions-ignored" }
@@ -144,6 +145,8 @@ export function labelOf(subject: Subject): string {
       return `server ${subject.server}`
     case "router-degraded":
       return `router ${subject.server}`
+    case "engine-unreachable":
+      return `engine ${subject.server}`
     case "fence-failed":
       return `fence ${subject.server}`
     case "routes-unknown":

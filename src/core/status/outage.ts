@@ -13,6 +13,8 @@ import { crashLoopOf, webSize } from "./crash-loops.ts"
 import { suspectedDataChange } from "./data-changes.ts"
 import { clause, type Description, type Situation } from "./description.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
+import { isDown } from "./services.ts"
+import { startEngineAdvice } from "./text.ts"
 
 /** A `recreate` or a pause that takes longer is announced like any other outage. */
 const expectedGap: Duration = 2 * 60_000
@@ -68,14 +70,23 @@ export function outage(situation: Situation): Description | undefined {
     const ofRelease = release === undefined ? "" : ` of ${shortCommit(release)}`
     return `${region.name} (0 of ${webSize(app, region)} instances${ofRelease} are ready)`
   })
+  const [engine] = ofKind(conditions, "engine-unreachable")
+  if (engine)
+    return {
+      sentence: `Outage in ${regions.join(", ")}: the container engine on server ${engine.server} is not running.`,
+      action: startEngineAdvice,
+      rollout: first.stable,
+      explains: engine,
+    }
   const cause = ofKind(conditions, "start-failed").find(
     (condition) =>
       isProblem(condition) && down.some(({ name }) => name === app.rollouts[condition.rollout ?? 0]?.region),
   )
+  const lacksService = app.services?.some((one) => one.region === first.name && isDown(app, one))
   return {
     sentence: `Outage in ${regions.join(", ")}.${crashLoop ? ` ${crashLoop.sentence}` : ""}`,
     action: cause
-      ? `Instances cannot start: ${clause(cause.message)}. Fix this problem, or push a commit to build and deploy a new release.`
+      ? `Instances cannot start: ${clause(cause.message)}. ${lacksService ? "They start when the region's services are ready." : "Fix this problem, or push a commit to build and deploy a new release."}`
       : (crashLoop?.action ?? describeRepair(situation, first)),
     hint: recentChange(situation, first),
     rollout: first.stable,
@@ -125,5 +136,8 @@ function recentChange(situation: Situation, region: Region): string | undefined 
   if (change) return `${change.sentence} ${change.action}`
   const stable = stableIn(app, region)
   if (!stable || stable.suspicion || watchedIn(app, region, at) !== stable) return undefined
+  // Instances that were lost with their server or its engine are no sign of a fault of the release.
+  const own = webInstances(region).filter(({ pool, retired }) => pool === stable.number && !retired)
+  if (stable.restarts === undefined && own.every(({ state }) => state === "starting")) return undefined
   return rollbackAdvice(app, stable, at, "If the latest release is the cause")
 }

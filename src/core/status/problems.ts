@@ -2,7 +2,7 @@ import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Application } from "../state/application.ts"
 import { type Announcement, clause, type Description, type Situation } from "./description.ts"
-import { inProduction } from "./text.ts"
+import { inProduction, startEngineAdvice } from "./text.ts"
 
 type Explanation = readonly [cause: string, action: string]
 
@@ -27,7 +27,7 @@ export function remaining({ app, conditions }: Situation): readonly Description[
 
 function announcementOf(condition: Condition, all: readonly Condition[]): Announcement {
   const lost = ofKind(all, "server-unreachable").filter(isProblem)
-  if (condition.kind === "server-unreachable" || condition.kind === "router-degraded")
+  if (ofKind([condition], "server-unreachable", "router-degraded", "engine-unreachable").length > 0)
     return "prolongs-outage"
   // Every command to an unreachable server fails, which needs no alerts beside that of the server.
   return "server" in condition && lost.some(({ server }) => server === condition.server) ? "none" : "symptom"
@@ -45,6 +45,8 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
       ]
     case "server-unreachable":
       return [`Server ${condition.server} is unreachable`, "Check that its agent is running: immunity doctor"]
+    case "engine-unreachable":
+      return [`The container engine on server ${condition.server} is not running`, startEngineAdvice]
     case "fence-failed":
       return [`Server ${condition.server} does not accept commands`, checkServer]
     case "router-degraded":

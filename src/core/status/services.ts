@@ -12,17 +12,27 @@ import { declarationIn, isInUse } from "../state/service-usage.ts"
 import type { RegionService } from "../state/services.ts"
 import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
 import { activeRollouts, needsOperator } from "./operator-actions.ts"
+import { startEngineAdvice } from "./text.ts"
 
-export const productionServicesDown = ({ app }: Situation): readonly Description[] => servicesDown(app, true)
-export const otherServicesDown = ({ app }: Situation): readonly Description[] => servicesDown(app, false)
+export const productionServicesDown = (situation: Situation): readonly Description[] =>
+  servicesDown(situation, true)
+export const otherServicesDown = (situation: Situation): readonly Description[] =>
+  servicesDown(situation, false)
 
-function servicesDown(app: Application, isProduction: boolean): readonly Description[] {
+function servicesDown({ app, conditions }: Situation, isProduction: boolean): readonly Description[] {
   return (app.services ?? []).flatMap((service) => {
     const { name, region, report } = service
     if (!isDown(app, service)) return []
     if (productionRegions(app).some((one) => one.name === region) !== isProduction) return []
     const state =
       report?.state === "failed" ? `is down: ${clause(report.problem ?? "it has failed")}` : "is restarting"
+    const engine = ofKind(conditions, "engine-unreachable").find(({ server }) => server === service.server)
+    if (engine)
+      return withReminder({
+        sentence: `The service ${name} in ${region} is down, because the container engine is not running.`,
+        action: startEngineAdvice,
+        explains: engine,
+      })
     return withReminder({
       sentence: `The service ${name} in ${region} ${state}.`,
       action: `Check its log: immunity logs ${serviceId(identifierOf(app), service)}. The agent starts it whenever it has exited; if it hangs, restart it with: ${commandsFor(app, service)("apply")}`,

@@ -32,3 +32,6 @@ export function inProduction(app: Application): string {
   const release = serving?.stable === undefined ? undefined : app.rollouts[serving.stable]?.release
   return release ? `${shortCommit(release)} is live in production` : "nothing is in production yet"
 }
+
+export const startEngineAdvice =
+  "Unless it is being restarted, start it on that server, such as with systemctl start docker. Instances and services then start by themselves."

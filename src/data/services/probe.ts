@@ -12,7 +12,7 @@ const staysOpenMs = 500
 export const usualIntervalMs = 15_000
 /** A server also responds to a ping while it recovers its data, which only a probe notices. */
 const longestPingingMs = 120_000
-const pingTimeoutMs = 2_000
+const pingTimeoutMs = 5_000
 
 export type Probed = {
   /** Why the service cannot be used; undefined if it can. */
@@ -48,11 +48,17 @@ export async function probe(service: StoredService, signal: AbortSignal): Promis
   }
 }
 
-/** Whether a database that has passed a probe recently still responds, which costs a hundredth of running a command in its container. */
-export function respondsToPing({ storage, record }: StoredService, probedAt: number): Promise<boolean> {
+/** Whether a database that has passed a probe recently still responds. A command in its container costs much more. */
+export async function respondsToPing(service: StoredService, probedAt: number): Promise<boolean> {
+  const { storage } = service
+  const mayPing = scriptsOf(storage)?.ping !== undefined && storage.software.kind === "image"
+  return mayPing && performance.now() - probedAt < longestPingingMs && (await respondsOnPort(service))
+}
+
+/** It needs no container engine. */
+export function respondsOnPort({ storage, record }: StoredService): Promise<boolean> {
   const ping = scriptsOf(storage)?.ping
-  if (!ping || storage.software.kind !== "image" || performance.now() - probedAt >= longestPingingMs)
-    return Promise.resolve(false)
+  if (!ping) return acceptsConnections(record.port)
   return new Promise((resolve) => {
     const socket = connect({ host: "127.0.0.1", port: record.port, timeout: pingTimeoutMs }, () =>
       socket.write(ping),

@@ -21,7 +21,7 @@ import { deleteFolder } from "./delete-folder.ts"
 import { saveLayer } from "./layer.ts"
 import { LoopbackForwarder } from "./loopback-forwarder.ts"
 import { acceptOffer, offeredProof } from "./offer.ts"
-import { acceptsConnections, probe, respondsToPing, usualIntervalMs } from "./probe.ts"
+import { probe, respondsOnPort, respondsToPing, usualIntervalMs } from "./probe.ts"
 import {
   deletionMarkIn,
   incomingIn,
@@ -266,7 +266,7 @@ export class ServiceSupervisor {
     const runtime = runtimeOf(stored)
     const isRunning = await runtime.isRunning().catch(async (error: unknown) => {
       // A container may outlive its engine, which is then no reason to report an outage.
-      if (stored.storage.hasData && (await acceptsConnections(stored.record.port))) return undefined
+      if (stored.storage.hasData && (await respondsOnPort(stored))) return undefined
       throw error
     })
     if (isRunning === undefined) return { state: "ready" }

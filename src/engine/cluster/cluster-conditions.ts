@@ -42,6 +42,12 @@ export function recordServerConditions(
       conditions.add({ kind: "server-unreachable", server, isUsed, message })
     }
   }
+  for (const { server, engineProblem } of cluster.servers.values())
+    if (engineProblem !== undefined || conditions.has({ kind: "engine-unreachable", server }))
+      conditions.set(
+        { kind: "engine-unreachable", server },
+        runsContainersOn(state, server) ? engineProblem : undefined,
+      )
   conditions.set({ kind: "responses-unreadable" }, unreadableResponses(cluster))
   conditions.set({ kind: "sessions-ignored" }, ignoredSessions(state, cluster))
   if (cluster.servers.has(backupServer))
@@ -113,6 +119,10 @@ const usesServer = (state: Application, server: ServerName): boolean =>
       policy.routers?.includes(server) ||
       Object.values(instances).some((instance) => instance.server === server),
   )
+
+const runsContainersOn = (state: Application, server: ServerName): boolean =>
+  usesServer(state, server) &&
+  state.regions.some((region) => stableIn(state, region)?.policy.run.fromDockerfile)
 
 /** Names the first instance whose responses a router cannot forward. */
 function unreadableResponses({ servers }: ClusterView): string | undefined {

@@ -71,6 +71,7 @@ export function sideBySide({ dir, processes, containers: open }: SideBySideParts
       (await Promise.all([processes.list(signal), listContainers(signal, maxAge)])).flat(),
     isUnlisted: async (id, signal) => (await ownerOf(id)).isUnlisted?.(id, signal) ?? false,
     streams: (id) => processes.streams?.(id) ?? opened?.streams?.(id),
+    engineProblem: () => (specs.isEmpty() ? undefined : opened?.engineProblem?.()),
     warnings: () => [
       ...(processes.warnings?.() ?? []),
       ...(opened?.warnings?.() ?? []),

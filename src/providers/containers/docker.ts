@@ -31,6 +31,7 @@ import { attachTo } from "./attach.ts"
 import { bindMounts, type MountRoots } from "./bind-mounts.ts"
 import { changedFiles, changedSettings, changeOf } from "./compare.ts"
 import { DockerImages } from "./docker-images.ts"
+import { EngineOutages } from "./engine-outages.ts"
 import { execIn } from "./exec.ts"
 import { copyFrom, factsAt, filesOf, kindAt, namesIn, putLink, seesFolder, textAt } from "./files.ts"
 import { settingsOf } from "./image-settings.ts"
@@ -80,6 +81,7 @@ class DockerEngine extends DockerImages implements Containers {
   readonly #mine = new Set<string>()
   /** To list a container's changes, Docker walks its whole image, which takes seconds of CPU time. */
   readonly #fileChanges = new Map<string, PacedCheck<Static<typeof Changes>>>()
+  readonly #outages: EngineOutages
   readonly #fileAccess = new SerialQueue()
 
   constructor({
@@ -93,6 +95,7 @@ class DockerEngine extends DockerImages implements Containers {
   }: DockerEngineParts) {
     super(socket, owner, cacheFile)
     this.#host = host
+    this.#outages = new EngineOutages(socket)
     this.#networkOf = networkOf
     this.#roots = {
       configurations: configurations === undefined ? undefined : resolve(configurations),
@@ -183,7 +186,11 @@ class DockerEngine extends DockerImages implements Containers {
 
   async find(name: string, signal: AbortSignal): Promise<Container | undefined> {
     const found = await this.#ours(name, signal)
-    return found && containerOf(found, this.#host)
+    return found && this.#outages.explain(containerOf(found, this.#host))
+  }
+
+  problem(): string | undefined {
+    return this.#outages.problem
   }
 
   changes(): number | undefined {
@@ -191,7 +198,9 @@ class DockerEngine extends DockerImages implements Containers {
   }
 
   async list(signal: AbortSignal): Promise<readonly Container[]> {
-    return this.api.untilChange(`containers ${this.owner} ${this.#host}`, () => this.#list(signal))
+    return this.api.untilChange(`containers ${this.owner} ${this.#host}`, () =>
+      this.#outages.inList(this.#list(signal)),
+    )
   }
 
   async #list(signal: AbortSignal): Promise<readonly Container[]> {

@@ -22,6 +22,9 @@ export class EngineRefused extends Error {
   }
 }
 
+/** Nothing listens at the socket, or this user may not use it. */
+export class EngineUnreachable extends Error {}
+
 export type EngineRequest = {
   readonly method: "GET" | "HEAD" | "POST" | "PUT" | "DELETE"
   readonly path: string
@@ -157,7 +160,9 @@ function send(
     outgoing.on("error", (error: NodeJS.ErrnoException) =>
       reject(
         error.code === "ENOENT" || error.code === "ECONNREFUSED" || error.code === "EACCES"
-          ? new Error(`cannot reach a container engine at ${socketPath} (${error.code})`, { cause: error })
+          ? new EngineUnreachable(`cannot reach a container engine at ${socketPath} (${error.code})`, {
+              cause: error,
+            })
           : error,
       ),
     )

@@ -1,4 +1,5 @@
 import { join } from "node:path"
+import { lostExit } from "../../../core/instances/lost-exit.ts"
 import { endedMember, type MemberFacts, nextStartStep } from "../../../core/model/compose/start-order.ts"
 import type { Duration } from "../../../core/model/time.ts"
 import type { Exit } from "../../../core/state/events.ts"
@@ -167,12 +168,14 @@ export class Group {
 
   #fail(name: string, seen: Seen): Promise<void> {
     const container = seen.get(name)
-    const exit = container
+    const exit: Exit = container
       ? exitOf(container)
       : { code: undefined, signal: undefined, because: "was removed" }
     const isStart = this.record.phase === "starting" && this.record.members.length > 1
     const hint =
-      isStart && exit.code === 0 ? "; if it is meant to finish, give it once: true in immunity.yaml" : ""
+      isStart && exit.code === 0 && !exit.lost
+        ? "; if it is meant to finish, give it once: true in immunity.yaml"
+        : ""
     // A task that ends with 0 has succeeded, which a group that has not started has not.
     const code = this.record.kind === "start" ? exit.code || 1 : exit.code
     return this.#end({ ...exit, code, because: this.#subject(name) + exit.because + hint }, name)
@@ -250,7 +253,8 @@ export class Group {
 }
 
 /** `because` continues the container's name. */
-function exitOf({ exitCode: code, outOfMemory, memoryLimit }: Container): Exit {
+function exitOf({ exitCode: code, outOfMemory, memoryLimit, hasEndedWithEngine }: Container): Exit {
+  if (hasEndedWithEngine) return { ...lostExit("ended with a restart of the container engine"), code }
   const limit = memoryLimit === undefined ? "" : ` at its limit of ${Math.round(memoryLimit / 1024 ** 2)} MB`
   if (outOfMemory) return { code, signal: "SIGKILL", because: `ran out of memory${limit}` }
   return code === 137

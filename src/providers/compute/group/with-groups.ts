@@ -18,6 +18,7 @@ export function withGroups(single: Compute, parts: GroupParts): Compute {
       () => parts.containers.changes(),
       parts.clock,
     ),
+    engineProblem: () => parts.containers.problem(),
     warnings: () => groups.warnings(),
     wasKilled: (id) => ownerOf(id).wasKilled?.(id) ?? false,
     isUnlisted: async (id, signal) => ownerOf(id).isUnlisted?.(id, signal) ?? false,

@@ -10,14 +10,14 @@ export async function openEnvironment(
   { digest }: InstanceSpec,
   { services: declared, databases }: Stores,
   others: readonly EngineName[],
-  { dir, engine, hidden, artifactsIn }: ServerAccess & { readonly dir: string },
+  { dir, engine, hidden, artifactsIn, priority }: ServerAccess & { readonly dir: string },
 ): Promise<Throwaway & { readonly isImage: boolean }> {
   const artifact = await lendArtifact(digest, artifactsIn, dir)
   const requests = [...(databases.some(isExternal) ? ["postgresql" as const] : []), ...others].map(
     (name) => ({ name }),
   )
   return {
-    ...(await openThrowaway({ dir, engine, hidden, declared, services: requests, ...artifact })),
+    ...(await openThrowaway({ dir, engine, hidden, priority, declared, services: requests, ...artifact })),
     ...artifact,
   }
 }

@@ -39,6 +39,7 @@ export type ContainerOptions = {
   /** The address at which containers are published; absent: loopback. */
   readonly host?: string | undefined
   readonly networkOf?: DockerEngineParts["networkOf"]
+  readonly priority?: DockerEngineParts["priority"]
   readonly isolation?: GroupParts["isolation"]
 }
 
@@ -53,18 +54,27 @@ export type ContainerProviders = {
 
 /** Everything that builds, transfers and runs images with one engine. It does not contact the engine. */
 export async function containerProviders(options: ContainerOptions): Promise<ContainerProviders> {
-  const { dir, socket, artifacts, path, host, networkOf, isolation } = options
+  const { dir, socket, artifacts, path, host, networkOf, isolation, priority } = options
   const [clock, sandbox, key] = [systemClock, processSandbox, keyIn(dir)]
   const provenances = provenancesIn(join(dir, "images"))
   // Engines report resolved paths; with others, a container's own folders would look like a change.
   const [configurations, data] = [join(realpathSync(dir), "handed"), join(realpathSync(dir), "data")]
   const cacheFile = join(dir, "build-cache.json")
-  const containers = dockerEngine({ socket, owner: key, host, configurations, data, networkOf, cacheFile })
+  const containers = dockerEngine({
+    socket,
+    owner: key,
+    host,
+    configurations,
+    data,
+    networkOf,
+    cacheFile,
+    priority,
+  })
   const images = socket === noEngine ? registryImages({ dir: join(dir, "registry-images") }) : containers
   const { repository, login: loginFile } = options.registry ?? {}
   const registry = distributionRegistry({ containers: images, provenances, repository, loginFile })
   const objection = objectionTo(provenances, containers, registry)
-  const engine = groupEngine(socket, key, host)
+  const engine = groupEngine(socket, key, host, priority)
   const groups = {
     ...{ dir: realpathSync(dir), dataRoot: data, containers, engine, clock, key, isolation },
     artifactOf: groupArtifacts(provenances, containers, artifacts.at),

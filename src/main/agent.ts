@@ -164,7 +164,9 @@ function throwawayUsers({
     },
     async dataJobRunner(job, context) {
       const { runDataJob } = await import("../preflight/migration/run-data-job.ts")
-      return runDataJob(job, { ...context, ...(await access()) })
+      // Users may be waiting for a restore or a bridge.
+      const priority = job.kind === "migration-trial" ? jobPriority : "normal"
+      return runDataJob(job, { ...context, ...(await access()), priority })
     },
     async protectionRunner(check, context) {
       const { checkProtection } = await import("../preflight/migration/check-protection.ts")

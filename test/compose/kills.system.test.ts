@@ -1,15 +1,13 @@
-import { type ChildProcess, spawn } from "node:child_process"
-import { readFileSync } from "node:fs"
-import { dirname } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { afterAll, describe, expect, it, onTestFinished } from "vitest"
-import { slowMinute, until } from "../../src/testing/wait.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { phaseOf } from "../support/control-plane.ts"
 import { inPart } from "../support/part.ts"
 import { filesOf, roles } from "./notes-product.ts"
 import { groupsIn, openSite } from "./site.ts"
 import { dockerWithStandIns } from "./stand-ins.ts"
+import { stopDocker } from "./stop-docker.ts"
 
 const engine = await dockerWithStandIns()
 afterAll(() => engine?.close())
@@ -22,31 +20,6 @@ describe.skipIf(!engine)("SIGKILL during the release of a group", () => {
       .command("ps", "--all", "--format", "{{.Names}}", ...filters.flatMap((one) => ["--filter", one]))
       .split("\n")
       .filter(Boolean)
-
-  /** It comes back as on a server: without live-restore, so it ends all containers. */
-  async function killDocker() {
-    const [{ pid = 0 } = {}] = processesOf(dirname(engine?.socket ?? "")).filter(({ name }) =>
-      / dockerd /.test(name),
-    )
-    const [program = "", ...args] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").slice(0, -1)
-    process.kill(pid, "SIGKILL")
-    // Like systemd, it starts the daemon again until the previous one has made way.
-    let daemon: ChildProcess | undefined
-    await until(
-      "Docker",
-      async () => {
-        if (!daemon || daemon.exitCode !== null)
-          daemon = spawn(
-            program,
-            args.filter((one) => one !== "--live-restore"),
-            { stdio: "ignore" },
-          )
-        daemon.unref()
-        return engine?.containers.version(AbortSignal.timeout(5_000)).catch(() => undefined)
-      },
-      2 * slowMinute,
-    )
-  }
 
   it.for(inPart(["a container", "the agent", "Docker"]))(
     "of %s leaves no orphan and loses no write",
@@ -84,7 +57,7 @@ describe.skipIf(!engine)("SIGKILL during the release of a group", () => {
           async () => (await isReached(commit)) || undefined,
           4 * slowMinute,
         )
-        if (victim === "Docker") await killDocker()
+        if (victim === "Docker") await stopDocker(engine, "SIGKILL")()
         else if (victim === "the agent")
           for (const { pid, name } of processesOf(cluster.dir))
             name.includes("main.js agent") && process.kill(pid, "SIGKILL")

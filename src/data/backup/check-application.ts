@@ -207,7 +207,16 @@ async function runRestored(
   const artifact = await lendArtifact(instance.digest, restored, dir, agentDir)
   const hidden = [dataDir(), agentDir, resolve(agentDir, settings.root)]
   const declared = await moveServices(trial, dir)
-  const options = { dir, declared, services: [], engine: await engine(), hidden, signal, ...artifact }
+  const options = {
+    dir,
+    declared,
+    services: [],
+    engine: await engine(),
+    hidden,
+    signal,
+    priority: "low",
+    ...artifact,
+  } as const
   await using throwaway = await openThrowaway(options).catch(async (error: unknown) => {
     if (!(error instanceof ServerFailure)) throw error
     // An image may need the network or another service, whatever its data.

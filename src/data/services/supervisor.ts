@@ -12,6 +12,7 @@ import {
 import { backoffMs } from "../../lib/backoff.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { SerialQueue } from "../../lib/serial-queue.ts"
+import { EngineUnreachable } from "../../providers/containers/wire.ts"
 import { type Comparison, compareWithWanted } from "./compose/comparison.ts"
 import { withSpec } from "./compose/prepare.ts"
 import { Concerns } from "./concerns.ts"
@@ -151,7 +152,9 @@ export class ServiceSupervisor {
       await this.#followOffer().catch(() => undefined)
       if (performance.now() >= this.#retryAt || existsSync(incomingIn(this.#service.home)))
         this.#health = await this.#step(signal).catch((error: unknown): Health | undefined => {
-          this.#retryAt = performance.now() + backoffMs(++this.#failures, retries)
+          // The service must start as soon as its engine is back.
+          const failures = error instanceof EngineUnreachable ? 1 : ++this.#failures
+          this.#retryAt = performance.now() + backoffMs(failures, retries)
           return signal.aborted ? this.#health : { state: "failed", problem: errorText(error) }
         })
       await this.#compare()

@@ -10,7 +10,7 @@ import { openThrowaway } from "../throwaway/throwaway.ts"
 import { browse } from "./browse.ts"
 import { servicesOf, startRelease } from "./start-release.ts"
 
-export type ReleaseBrowserOptions = Pick<BrowserEnvironment, "priority" | "signal"> & ServerAccess
+export type ReleaseBrowserOptions = Pick<BrowserEnvironment, "signal"> & ServerAccess
 
 /** `name`: "the new release" or "the previous release", for messages. */
 export type NamedRelease = ExploredRelease & { readonly name: string }
@@ -59,6 +59,7 @@ export class ReleaseBrowser implements AsyncDisposable {
       dir,
       engine,
       hidden,
+      priority,
       isImage: lent.some(({ isImage }) => isImage),
       readable: lent.flatMap(({ readable }) => readable),
       signal,

@@ -1,4 +1,5 @@
 // Starts the servers and the networks of one throwaway environment, as processes or as containers.
+
 import { execFile } from "node:child_process"
 import { randomUUID } from "node:crypto"
 import { existsSync, lstatSync, realpathSync } from "node:fs"
@@ -18,6 +19,7 @@ import { engineFile, toolPath } from "../../installation/folders.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Compute, Listener } from "../../ports/compute.ts"
 import type { ContainerSpec } from "../../ports/containers.ts"
+import type { JobPriority } from "../../ports/sandbox.ts"
 import type { BindMount, SharedNetwork } from "../../providers/containers/allowlist.ts"
 import { startComposeService } from "./compose-service.ts"
 import { standInsFor } from "./compose-stand-ins.ts"
@@ -57,6 +59,8 @@ export type ThrowawayOptions = {
   readonly lacksConfiguration?: true | undefined
   /** Groups can reach the network, and this machine. */
   readonly hasNetwork?: boolean | undefined
+  /** Of everything that runs in it; absent: normal. */
+  readonly priority?: JobPriority | undefined
   /** Ends the download of an image. */
   readonly signal?: AbortSignal | undefined
 }
@@ -238,6 +242,7 @@ export class Environment {
       socket,
       networkOf,
       isolation,
+      priority: this.#options.priority,
     })
     const routes = routesTo(declared, true)
     return {
@@ -311,7 +316,7 @@ export class Environment {
       hidden.filter(existsSync).map((folder) => realpathSync(folder)),
     )
     const prefix = isolated(namespaces, { ...layers, root, writable: dir, shared: this.#shared })
-    this.#supervisor = this.#cleanup.use(new Supervisor(dir, prefix))
+    this.#supervisor = this.#cleanup.use(new Supervisor(dir, prefix, this.#options.priority))
     return this.#supervisor
   }
 
@@ -320,10 +325,14 @@ export class Environment {
     return this.#namespaces
   }
 
-  get #place(): { readonly dir: string; readonly engine: string } {
-    const { dir, engine } = this.#options
+  get #place(): {
+    readonly dir: string
+    readonly engine: string
+    readonly priority: JobPriority | undefined
+  } {
+    const { dir, engine, priority } = this.#options
     if (engine === undefined) throw new ThrowawayUnavailable("an image needs Docker or Podman")
-    return { dir, engine }
+    return { dir, engine, priority }
   }
 
   get #sharedMount() {

@@ -3,6 +3,7 @@ import { copyFile, mkdir, realpath, symlink } from "node:fs/promises"
 import { basename, join } from "node:path"
 import { artifactFolder } from "../../agent/artifacts/artifacts.ts"
 import type { Digest } from "../../core/model/ids.ts"
+import type { JobPriority } from "../../ports/sandbox.ts"
 import { provenancesIn } from "../../providers/builder/index.ts"
 
 /** The parts of a server that its throwaway environments use or avoid. */
@@ -13,6 +14,8 @@ export type ServerAccess = {
   readonly engine: string | undefined
   /** Folders with real data. */
   readonly hidden: readonly string[]
+  /** Absent: normal. */
+  readonly priority?: JobPriority | undefined
 }
 
 /** Makes an artifact and its Node available in a throwaway folder, without a copy. */

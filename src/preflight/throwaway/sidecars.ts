@@ -3,12 +3,13 @@ import { writeFile } from "node:fs/promises"
 import { extname, join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { engineFile, keyIn } from "../../installation/folders.ts"
+import type { JobPriority } from "../../ports/sandbox.ts"
 import { type SidecarSpec, Sidecars } from "../../providers/containers/index.ts"
 import { withOwnNode } from "../../providers/containers/own-node.ts"
 import { ThrowawayUnavailable } from "./unavailable.ts"
 
 /** A throwaway folder, and the socket of a container engine. */
-type Place = { readonly dir: string; readonly engine: string }
+type Place = { readonly dir: string; readonly engine: string; readonly priority?: JobPriority | undefined }
 
 export type ModuleCall = {
   /** The path of one of Immunity's files, without its extension. It may import only Node's modules. */
@@ -21,10 +22,10 @@ export type ModuleCall = {
 const startTimeoutMs = 60_000
 
 /** Their containers are removed with the folder. */
-export async function sidecarsOf({ dir, engine }: Place): Promise<Sidecars> {
+export async function sidecarsOf({ dir, engine, priority }: Place): Promise<Sidecars> {
   // The cleaner finds the containers by these two files.
   await writeFile(join(dir, engineFile), engine)
-  return new Sidecars(engine, keyIn(dir))
+  return new Sidecars(engine, keyIn(dir), priority)
 }
 
 /** Calls a function of Immunity in a container of any image, and returns the container's ID. */

@@ -1,9 +1,11 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { homedir } from "node:os"
 import { extname, join } from "node:path"
+import { lowerSessionPriority, lowPriority } from "../../agent/jobs/low-priority.ts"
 import { firstVictim } from "../../lib/first-victim.ts"
 import type { Compute, ComputeSpec, InstanceSockets, RunningInstance } from "../../ports/compute.ts"
 import type { Fence } from "../../ports/router.ts"
+import type { JobPriority } from "../../ports/sandbox.ts"
 
 export type SupervisorCalls = {
   readonly runGateway: (entrance: string) => Promise<void>
@@ -45,12 +47,19 @@ export class Supervisor {
   }
 
   /** `prefix`: the command that isolates it. */
-  constructor(dir: string, prefix: readonly string[]) {
-    const [file = "", ...args] = [...firstVictim, ...prefix, ...commandOf("supervisor-main"), dir]
+  constructor(dir: string, prefix: readonly string[], priority?: JobPriority) {
+    const [file = "", ...args] = [
+      ...firstVictim,
+      ...(priority === "low" ? lowPriority : []),
+      ...prefix,
+      ...commandOf("supervisor-main"),
+      dir,
+    ]
     // An application that runs as the same user can read this environment.
     const env = { PATH: process.env.PATH, HOME: homedir() }
     const stdio = ["ignore", "ignore", "pipe", "ipc"] as const
     this.#child = spawn(file, args, { cwd: "/", env, detached: true, stdio: [...stdio] })
+    if (priority === "low") lowerSessionPriority(this.#child)
     this.#child.on("message", (reply: Reply) => this.#pending.get(reply.id)?.(reply))
     let output = ""
     this.#child.stderr?.on("data", (chunk: Buffer) => {

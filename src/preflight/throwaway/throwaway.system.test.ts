@@ -22,7 +22,7 @@ const canIsolate = !("missing" in findNamespaces())
 const never = new AbortController().signal
 
 /** Runs a script in the environment, and returns its output from an HTTP server inside. */
-async function outputOf(script: string, request: ServiceRequest, engine?: string) {
+async function outputOf(script: string, request: ServiceRequest, engine?: string, priority?: "low") {
   await using folder = throwawayFolder()
   const { dir } = folder
   const tree = testFolder()
@@ -40,7 +40,7 @@ require("http").createServer((_, response) => response.end(output)).listen(proce
     },
   )
   if ("problems" in read) throw new Error(read.problems[0]?.message)
-  await using throwaway = await openThrowaway({ dir, services: [request], isImage: false, engine })
+  await using throwaway = await openThrowaway({ dir, services: [request], isImage: false, engine, priority })
   const spec = {
     id: "first",
     server: "local",
@@ -154,4 +154,10 @@ it.skipIf(lacks("postgresql"))("makes its instances and servers the kernel's fir
     { name: "postgresql" },
   )
   expect(output.split("\n")).toEqual(["1000", "1000"])
+})
+
+it.skipIf(lacks("redis"))("yields the CPU at a low priority", async () => {
+  const nicenessWith = async (priority?: "low") =>
+    Number((await outputOf("nice", { name: "redis" }, undefined, priority)).output)
+  expect(await nicenessWith("low")).toBe(Math.min(19, (await nicenessWith()) + 10))
 })

@@ -4,7 +4,9 @@ import { Value } from "typebox/value"
 import { releaseSuffixPattern } from "../../core/model/configuration.ts"
 import { firstVictimScore } from "../../lib/first-victim.ts"
 import { type ContainerSpec, containerUid } from "../../ports/containers.ts"
+import type { JobPriority } from "../../ports/sandbox.ts"
 import { SessionFields } from "../../ports/session-schemas.ts"
+import { cpuShareFor } from "./cpu-share.ts"
 
 const MiB = 1024 ** 2
 const plain = (maxLength: number) => Type.String({ maxLength, pattern: "^[^\\u0000]*$" })
@@ -161,7 +163,15 @@ export const bodyOf = (
   mark: Readonly<Record<string, string>>,
   shown: readonly BindMount[] = [],
   image: string = spec.image,
-  { init = false, networkOf }: { readonly init?: boolean; readonly networkOf?: string | undefined } = {},
+  {
+    init = false,
+    networkOf,
+    priority,
+  }: {
+    readonly init?: boolean
+    readonly networkOf?: string | undefined
+    readonly priority?: JobPriority | undefined
+  } = {},
 ): unknown => ({
   Image: image,
   // Podman before 5.5.1 ignores an empty entrypoint and uses the image's.
@@ -197,6 +207,7 @@ export const bodyOf = (
     MemorySwap: spec.memory,
     // Only the containers of a throwaway environment share a network.
     ...(networkOf && { OomScoreAdj: firstVictimScore }),
+    ...cpuShareFor(priority),
     NanoCpus: Math.round(spec.cpus * 1e9),
     ...(spec.network && { NetworkMode: spec.network }),
     ...(networkOf ? { NetworkMode: `container:${networkOf}` } : { PortBindings: publishedOf(spec, host) }),

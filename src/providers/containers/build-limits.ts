@@ -1,16 +1,18 @@
 // Keeps a build from taking the memory and the CPU of the applications beside it.
+
 import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { formatSize } from "../../lib/disk.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { machineMemory, megabyte, outOfMemoryKills } from "../../lib/free-memory.ts"
 import { maySaveMemory } from "../../lib/small-server.ts"
+import { lowCpuShares } from "./cpu-share.ts"
 
 export type BuildLimits = { readonly memory: number; readonly isLowPriority: boolean }
 
 /** `reserve` is left to the applications, and to the code of their programs, which the kernel would otherwise evict. */
 const memory = { least: 256 * megabyte, most: 4_096 * megabyte, reserve: 128 * megabyte }
 /** A tenth of a container's default, for cgroups of version 1 and 2. */
-const weights = { "cpu.shares": { low: 102, usual: 1_024 }, "cpu.weight": { low: 10, usual: 100 } }
+const weights = { "cpu.shares": { low: lowCpuShares, usual: 1_024 }, "cpu.weight": { low: 10, usual: 100 } }
 const pollMs = 25
 /** A step's first process enters its cgroup only after its start. */
 const checksOfProcess = 20

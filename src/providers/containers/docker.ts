@@ -16,6 +16,7 @@ import {
   PortTaken,
   type RunningExec,
 } from "../../ports/containers.ts"
+import type { JobPriority } from "../../ports/sandbox.ts"
 import { type BindMount, bodyOf, refusalOf, type SharedNetwork } from "./allowlist.ts"
 import {
   Changes,
@@ -53,6 +54,8 @@ export type DockerEngineParts = {
   readonly data?: string | undefined
   /** The file that lists this agent's part of BuildKit's cache; absent: that cache is never removed. */
   readonly cacheFile?: string | undefined
+  /** Of its containers; absent: normal. */
+  readonly priority?: JobPriority | undefined
   /** Starts a container whose network a new one shares; absent: ports are published. */
   readonly networkOf?: ((spec: ContainerSpec) => Promise<SharedNetwork>) | undefined
 }
@@ -70,6 +73,7 @@ function classifyStartError(error: unknown): never {
 class DockerEngine extends DockerImages implements Containers {
   readonly #host: string
   readonly #networkOf: DockerEngineParts["networkOf"]
+  readonly #priority: JobPriority | undefined
   readonly #roots: MountRoots
   readonly #inspected = new Map<
     string,
@@ -91,10 +95,12 @@ class DockerEngine extends DockerImages implements Containers {
     configurations,
     data,
     networkOf,
+    priority,
     cacheFile,
   }: DockerEngineParts) {
     super(socket, owner, cacheFile)
     this.#host = host
+    this.#priority = priority
     this.#outages = new EngineOutages(socket)
     this.#networkOf = networkOf
     this.#roots = {
@@ -123,6 +129,7 @@ class DockerEngine extends DockerImages implements Containers {
         body: bodyOf(spec, this.#host, { [ownerLabel]: this.owner }, mounts, image, {
           init,
           networkOf: network?.id,
+          priority: this.#priority,
         }),
         signal,
       })

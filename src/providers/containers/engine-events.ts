@@ -25,8 +25,8 @@ export function eventsOf(socket: string): EngineEvents {
 class EngineEvents {
   readonly #socket: string
   readonly #counts = { container: 0, image: 0 }
-  /** How often the engine has ended the connection, as it does when it stops. */
-  interruptions = 0
+  /** When the engine has last ended the connection, as it does when it stops. */
+  interruptedAt = Number.NEGATIVE_INFINITY
   #isConnected = false
   #connectAt = 0
 
@@ -55,7 +55,7 @@ class EngineEvents {
     } catch {
       // Its users ask the engine themselves meanwhile, and report its errors.
     }
-    if (this.#isConnected) this.interruptions++
+    if (this.#isConnected) this.interruptedAt = Date.now()
     this.#isConnected = false
     this.#connectAt = performance.now() + retryMs
   }

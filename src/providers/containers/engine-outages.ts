@@ -7,9 +7,9 @@ export class EngineOutages {
   /** Why the engine cannot be reached at present. */
   problem: string | undefined
   readonly #socket: string
-  /** By ID: the number of outages when it was last seen running, or whether one has ended it. */
+  /** By ID: when it was last seen running, or whether an outage has ended it. */
   readonly #seen = new Map<string, number | boolean>()
-  #failures = 0
+  #failedAt = Number.NEGATIVE_INFINITY
 
   constructor(socket: string) {
     this.#socket = socket
@@ -19,7 +19,7 @@ export class EngineOutages {
   async inList(list: Promise<readonly Container[]>): Promise<readonly Container[]> {
     const containers = await list.catch((error: unknown) => {
       if (error instanceof EngineUnreachable) {
-        this.#failures++
+        this.#failedAt = Date.now()
         this.problem = error.message
       }
       throw error
@@ -31,10 +31,11 @@ export class EngineOutages {
   }
 
   explain(container: Container): Container {
-    const { id, state } = container
-    const [outages, seen] = [this.#failures + eventsOf(this.#socket).interruptions, this.#seen.get(id)]
-    if (state === "running") this.#seen.set(id, outages)
-    else if (typeof seen === "number") this.#seen.set(id, seen !== outages)
+    const { id, state, startedAt } = container
+    const seen = this.#seen.get(id) ?? startedAt
+    const outageAt = Math.max(this.#failedAt, eventsOf(this.#socket).interruptedAt)
+    if (state === "running") this.#seen.set(id, Date.now())
+    else if (state === "ended" && typeof seen === "number") this.#seen.set(id, seen <= outageAt)
     return this.#seen.get(id) === true ? { ...container, hasEndedWithEngine: true } : container
   }
 }

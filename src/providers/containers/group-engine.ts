@@ -14,9 +14,11 @@ import {
   type MemberSpec,
   StartRefused,
 } from "../../ports/group-engine.ts"
+import type { JobPriority } from "../../ports/sandbox.ts"
 import { Created, Listed } from "./api-schemas.ts"
 import { buildFeatures } from "./build-features.ts"
 import { composeBody } from "./compose-body.ts"
+import { cpuShareFor } from "./cpu-share.ts"
 import { ownerLabel } from "./docker.ts"
 import { DockerImages } from "./docker-images.ts"
 import { putLink, seesFolder } from "./files.ts"
@@ -38,16 +40,22 @@ const Attached = Type.Object({
 })
 
 /** `host`: the address at which a group's port is published. */
-export const groupEngine = (socket: string, owner: string, host = "127.0.0.1"): GroupEngine =>
-  new DockerGroups(socket, owner, host)
+export const groupEngine = (
+  socket: string,
+  owner: string,
+  host = "127.0.0.1",
+  priority?: JobPriority,
+): GroupEngine => new DockerGroups(socket, owner, host, priority)
 
 const shortHash = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 12)
 
 class DockerGroups extends DockerImages implements GroupEngine {
   readonly #host: string
+  readonly #priority: JobPriority | undefined
 
-  constructor(socket: string, owner: string, host: string) {
+  constructor(socket: string, owner: string, host: string, priority: JobPriority | undefined) {
     super(socket, owner)
+    this.#priority = priority
     this.#host = host
   }
 
@@ -104,6 +112,7 @@ class DockerGroups extends DockerImages implements GroupEngine {
           ...body.HostConfig,
           ...(session && { Init: true, LogConfig: { Type: "none" } }),
           ...(group.isIsolated && { OomScoreAdj: firstVictimScore }),
+          ...cpuShareFor(this.#priority),
           ...(isOffline(group) && { Dns: [noResolver] }),
           NetworkMode: group.network,
           PortBindings: port && { [port]: [{ HostIp: this.#host, HostPort: "" }] },

@@ -2,9 +2,12 @@ import { randomBytes } from "node:crypto"
 import { Type } from "typebox"
 import type { ContainerOptions } from "../../core/model/compose/model.ts"
 import { firstVictimScore } from "../../lib/first-victim.ts"
+import type { JobPriority } from "../../ports/sandbox.ts"
 import { type BindMount, bindOf, type SharedNetwork } from "./allowlist.ts"
 import { Created, Listed } from "./api-schemas.ts"
+import { buildFeatures } from "./build-features.ts"
 import { type ComposeSettings, composeBody } from "./compose-body.ts"
+import { cpuShareFor } from "./cpu-share.ts"
 import { ownerLabel } from "./docker.ts"
 import { EngineApi } from "./engine-api.ts"
 import { pullImage } from "./registry.ts"
@@ -50,8 +53,10 @@ const soon = (): AbortSignal => AbortSignal.timeout(120_000)
 export class Sidecars {
   readonly #api: EngineApi
   readonly #owner: string
+  readonly #priority: JobPriority | undefined
 
-  constructor(socket: string, owner: string) {
+  constructor(socket: string, owner: string, priority?: JobPriority) {
+    this.#priority = priority
     this.#api = new EngineApi(socket)
     this.#owner = owner
   }
@@ -184,7 +189,9 @@ export class Sidecars {
     return created
   }
 
-  #create(spec: Creation, name: string) {
+  async #create(spec: Creation, name: string) {
+    // Without root, Podman may have no control over the CPU, and then refuses to start a container with a share of it.
+    const mayYield = process.getuid?.() === 0 || !(await buildFeatures(this.#api, soon())).isPodman
     return this.#api.find(Created, {
       method: "POST",
       path: "/containers/create",
@@ -193,7 +200,11 @@ export class Sidecars {
       signal: soon(),
       body: {
         ...spec,
-        HostConfig: { ...spec.HostConfig, OomScoreAdj: firstVictimScore },
+        HostConfig: {
+          ...spec.HostConfig,
+          OomScoreAdj: firstVictimScore,
+          ...(mayYield && cpuShareFor(this.#priority)),
+        },
         Labels: { [ownerLabel]: this.#owner },
         Healthcheck: { Test: ["NONE"] },
       },

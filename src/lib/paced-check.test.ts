@@ -2,7 +2,7 @@ import { expect, it } from "vitest"
 import { PacedCheck } from "./paced-check.ts"
 
 /** Asks every two seconds for an hour, and returns the times at which the check ran. */
-async function runsOf(costMs: number, fails = false) {
+async function runsOf(costMs: number, fails = false, sharers = 1) {
   let now = 0
   const paced = new PacedCheck(0, () => now)
   const runs: number[] = []
@@ -13,7 +13,7 @@ async function runsOf(costMs: number, fails = false) {
     return runs.length
   }
   for (; now < 3_600_000; now += 2_000)
-    expect(await paced.latest(check).catch(() => 0)).toBe(fails ? 0 : runs.length)
+    expect(await paced.latest(check, sharers).catch(() => 0)).toBe(fails ? 0 : runs.length)
   return runs
 }
 
@@ -26,6 +26,12 @@ it.for([
 
 it("a cheap check runs every time", async () => {
   expect(await runsOf(10)).toHaveLength(Math.ceil(3_600_000 / 2_010))
+})
+
+it("twenty checks share the time of one, and none waits for more than five minutes because of that", async () => {
+  expect(20 * (await runsOf(100, false, 20)).length * 100).toBeLessThan(0.02 * 3_600_000)
+  const [before = 0, last = 0] = (await runsOf(1_000, false, 20)).slice(-2)
+  expect(last - before).toBeLessThan(305_000)
 })
 
 it("a slow check is repeated soon at first", async () => {

@@ -1,5 +1,7 @@
-/** A check takes at most about a hundredth of the time. */
+/** The checks of one kind together take about a hundredth of the time. */
 const pausePerWork = 100
+/** Other checks delay none beyond this. */
+const longestSharedPauseMs = 300_000
 
 /**
  * Repeats a check only as often as its cost allows. The pause never exceeds the time since the first check, so that
@@ -18,8 +20,11 @@ export class PacedCheck<T> {
     this.#createdAt = this.#dueAt = now()
   }
 
-  /** Runs the check if it is due, and returns its latest result. A failure counts as work too. */
-  async latest(check: () => Promise<T>): Promise<T> {
+  /**
+   * Runs the check if it is due, and returns its latest result. A failure counts as work too. `sharers`: the number of
+   * checks of its kind.
+   */
+  async latest(check: () => Promise<T>, sharers: number): Promise<T> {
     const began = this.#now()
     if (began < this.#dueAt) return this.#result
     try {
@@ -27,7 +32,9 @@ export class PacedCheck<T> {
       return this.#result
     } finally {
       const ended = this.#now()
-      this.#dueAt = ended + Math.min((ended - began) * pausePerWork, ended - this.#createdAt)
+      const alone = (ended - began) * pausePerWork
+      const pause = Math.max(alone, Math.min(alone * sharers, longestSharedPauseMs))
+      this.#dueAt = ended + Math.min(pause, ended - this.#createdAt)
     }
   }
 }

@@ -262,7 +262,10 @@ class DockerEngine extends DockerImages implements Containers {
     this.#fileChanges.set(id, paced)
     const files = spec.ordinary?.layer
       ? []
-      : await paced.latest(() => this.api.call(Changes, { method: "GET", path, signal }))
+      : await paced.latest(
+          () => this.api.call(Changes, { method: "GET", path, signal }),
+          this.#fileChanges.size,
+        )
     const { scratch = [], caches = [] } = spec.ordinary ?? {}
     const kept = [...(spec.data ?? []).map(({ at }) => at), ...scratch, ...caches]
     return [

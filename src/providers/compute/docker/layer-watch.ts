@@ -75,7 +75,7 @@ export class LayerWatch {
       return source && paths.length > 0 ? { ...originOf(source), paths } : undefined
     }
     void watched.paced
-      .latest(read)
+      .latest(read, this.#watched.size)
       .catch(() => watched.found)
       .then((found) => Object.assign(watched, { found, isReading: false }))
   }

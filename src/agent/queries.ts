@@ -91,15 +91,15 @@ async function observe(
   signal: AbortSignal,
 ): Promise<Observed> {
   const { compute, groups, secrets } = context
-  const [running, managed, capacity, routing, appsWithData, dataFolders] = await Promise.all([
+  const [running, managed, capacity, routing, appsWithData] = await Promise.all([
     monitor.list(signal),
     groups?.observe(signal),
     // Capacity is optional: without a response, the report leaves it out.
     compute.capacity?.(signal).catch(() => ({})),
     observeRouter(context.router, signal),
     readdir(join(context.dir, "data")).catch(() => []),
-    survey.folders(),
   ])
+  const dataFolders = survey.folders()
   const instances = [...(await monitor.describe(running)), ...(managed?.instances ?? [])]
   const unkeptFiles = compute.unkeptFiles?.() ?? []
   const lostArtifacts = context.lostArtifacts.list()

@@ -69,8 +69,8 @@ async function moveFolders(home: string, from: string, to: string, undoes: boole
   const [source, target] = [join(home, from), join(home, to)]
   if (!existsSync(source)) return
   if (existsSync(target)) {
-    if (undoes || !(await holdsData(source))) return
-    if (await holdsData(target)) throw new Error(`${target} already holds data; move that folder away`)
+    if (undoes || !holdsData(source)) return
+    if (holdsData(target)) throw new Error(`${target} already holds data; move that folder away`)
     await discard(target)
   }
   await rename(source, target)

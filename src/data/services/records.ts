@@ -1,7 +1,7 @@
 // The files of a service, in AGENT/services/APP/REGION/NAME. docs/internals/services.md describes them.
 
 import { randomBytes } from "node:crypto"
-import { globSync } from "node:fs"
+import { globSync, statSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
 import type { AppName } from "../../core/model/ids.ts"
 import {
@@ -114,8 +114,11 @@ export const readRecord = async (home: string): Promise<ServiceRecord | undefine
 export const writeRecord = (home: string, record: ServiceRecord): Promise<void> =>
   writeAtomically(join(home, "service.json"), JSON.stringify(record))
 
-export const readStorage = async (folder: string): Promise<Storage | undefined> =>
-  (await readJson(join(folder, "storage.json"))) as Storage | undefined
+export async function readStorage(folder: string): Promise<Storage | undefined> {
+  const file = join(folder, "storage.json")
+  // Each service's supervisor looks for absent storage every second, and a failed read is costly.
+  return statSync(file, { throwIfNoEntry: false }) && ((await readJson(file)) as Storage | undefined)
+}
 
 export const writeStorage = (folder: string, storage: Storage): Promise<void> =>
   writeAtomically(join(folder, "storage.json"), JSON.stringify(storage))

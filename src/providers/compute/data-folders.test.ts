@@ -19,17 +19,24 @@ function server() {
     await new DataFolders(root).prepare("shop", "production", folders, into, false, new Set(), storedAs)
     return into
   }
-  const filled = async () =>
-    (await new FolderSurvey(root).folders()).flatMap(({ name, hasData }) => (hasData ? name : []))
+  const filled = () => new FolderSurvey(root).folders().flatMap(({ name, hasData }) => (hasData ? name : []))
   return { start, filled }
 }
 
 describe("a data folder", () => {
+  it.for([0, 50, 99])("has data if only subfolder %i of a hundred has a file", async (index) => {
+    const { start, filled } = server()
+    const instance = await start(["uploads"])
+    for (let at = 0; at < 100; at++) write(join(instance, `uploads/a/${at}/.gitkeep`), "")
+    write(join(instance, `uploads/a/${index}/photo.jpg`), "uploaded")
+    expect(filled()).toEqual(["uploads"])
+  })
+
   it("has no data while it has only subfolders, placeholders and the files that its release has shipped", async () => {
     const { start, filled } = server()
     const instance = await start(["empty", "seeded"], ["empty/.gitkeep", "seeded/a/logo.png"])
     mkdirSync(join(instance, "empty/cache"))
-    expect(await filled()).toEqual([])
+    expect(filled()).toEqual([])
   })
 
   it("has data once a file is added, also an old one, or a shipped file has changed", async () => {
@@ -39,7 +46,7 @@ describe("a data folder", () => {
     utimesSync(join(instance, "changed/shop.db"), new Date(), new Date(Date.now() + 1_000))
     write(join(instance, "copied/photo.png"))
     utimesSync(join(instance, "copied/photo.png"), 1, 1)
-    expect(await filled()).toEqual(["added", "changed", "copied"])
+    expect(filled()).toEqual(["added", "changed", "copied"])
   })
 
   it("that was moved into a new one is shared with the previous release, at its path", async () => {
@@ -52,7 +59,7 @@ describe("a data folder", () => {
     write(join(next, "var/lib/db/second"), "2")
     const read = (...path: string[]) => readFileSync(join(...path), "utf8")
     expect([read(next, "var/lib/db/first"), read(previous, "var/lib/db/second")]).toEqual(["1", "2"])
-    expect(await filled()).toContain("var__lib__db")
+    expect(filled()).toContain("var__lib__db")
   })
 
   it("is not linked through a link that the application has made", async () => {

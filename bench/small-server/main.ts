@@ -1,15 +1,15 @@
 // A server with 2 GB over time. Run it as root, with one of these arguments:
 //   releases [COUNT]  disk use, networks and memory over 100 releases, with a docker system prune halfway
 //   memory            builds that want more memory than there is, beside visitors
-//   idle              the CPU time of the agent and the engine with ten idle products
+//   idle [single]     the CPU time of the agent and the engine with ten idle products, or ten single containers
 import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import type { AppView } from "../../src/api/contract/views.ts"
 import { processesOf } from "../../src/tools/demo/leftovers.ts"
-import { fieldOf, openServer, patienceMs, productFiles, type Server } from "./server.ts"
+import { fieldOf, openServer, patienceMs, productFiles, type Server, singleContainerFiles } from "./server.ts"
 
-const [mode = "", count = "100"] = process.argv.slice(2)
+const [mode = "", option] = process.argv.slice(2)
 const measure = new Map([
   ["releases", releases],
   ["memory", memory],
@@ -51,7 +51,7 @@ async function failBuild({ cluster }: Server, steps: Parameters<typeof productFi
 
 async function releases(server: Server): Promise<void> {
   const { cluster, docker, immunity } = server
-  const last = Number(count)
+  const last = Number(option ?? 100)
   const serving = async (): Promise<string> =>
     (await fetch(`http://127.0.0.1:${cluster.ports[1]}/api/`)).text()
   async function rollBack(...to: readonly string[]): Promise<void> {
@@ -133,13 +133,16 @@ async function idle({ cluster, engineFolder, ownProcesses }: Server): Promise<vo
   for (const [at, port] of cluster.ports.slice(1).entries()) {
     const app = `shop${at}`
     const repository = cluster.repositoryOf(app, `${engineFolder}/../empty`, "")
-    cluster.commit("Open", "none", productFiles({ app, port, version: 1 }), repository)
+    const files =
+      option === "single" ? singleContainerFiles(app, port) : productFiles({ app, port, version: 1 })
+    cluster.commit("Open", "none", files, repository)
     await cluster.add(cluster.plane, app, repository)
     const isLive = async (): Promise<true | undefined> =>
       (await cluster.plane.app(app)).rollouts.some(({ phase }) => phase === "succeeded") || undefined
     await cluster.until(app, isLive, patienceMs)
   }
-  await setTimeout(120_000)
+  // The files of a new container are checked more often.
+  await setTimeout(300_000)
   const processes = [
     ...ownProcesses(),
     ...processesOf(engineFolder).filter(({ name }) => /: \S*(dockerd|containerd)/.test(name)),

@@ -141,3 +141,15 @@ COPY --from=build /app/bundle /app/index.html /usr/share/nginx/html/
   "web/site.conf":
     "server { listen 80; root /usr/share/nginx/html; location /api/ { proxy_pass http://api:3000; } }\n",
 })
+
+export const singleContainerFiles = (app: string, port: number): Readonly<Record<string, string>> => ({
+  "immunity.yaml": `version: 1
+app: ${app}
+build: { dockerfile: Dockerfile }
+regions: [{ name: production, listen: ${port}, size: 1, compare: none, strategy: blue-green, bake: 0s }]
+`,
+  Dockerfile: 'FROM node:24\nCOPY server.js /app/\nCMD ["node", "/app/server.js"]\n',
+  "server.js": `process.on("SIGTERM", () => process.exit())
+require("node:http").createServer((_, response) => response.end("ok")).listen(process.env.PORT)
+`,
+})

@@ -63,7 +63,10 @@ it(
       "config set papi --secret PREVIEW_PASSWORD",
     )
 
-    expect((await preview("feature/Checkout", "--for", "0m", "--detach")).code).toBe(0)
+    expect(await preview("feature/Checkout", "--for", "0m")).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining("is being removed"),
+    })
     const status = async () => (await fetch(`${papi.url}/v1/apps/papi-feature-checkout`)).status
     await papi.until("the end of the preview", async () => (await status()) === 410 || undefined, slowMinute)
     await expect(fetch(address)).rejects.toThrow("fetch failed")

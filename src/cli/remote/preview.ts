@@ -14,6 +14,7 @@ export async function preview(of: string, branch: string, options: Options): Pro
   const minutes = options.for === undefined ? undefined : timeoutOf(options.for) / 60_000
   const added = await send<Previewed>(options, "preview", { app: of, branch, minutes })
   const { app } = added
+  if (minutes === 0) return print(options, added, () => line(`The preview ${app} is being removed.`))
   const end = minute(added.until)
   if (!options.json) line(`${app} serves a preview of ${branch} and will be removed at ${end}`)
   let address: string | undefined

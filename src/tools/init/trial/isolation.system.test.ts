@@ -109,10 +109,13 @@ describe.for([
     expect(outside.connections()).toBeGreaterThan(0)
   })
 
-  it.skipIf(cannotRun)("leaves no process, container, image or file after SIGKILL", async () => {
+  it.skipIf(cannotRun)("leaves nothing but its cached image after SIGKILL", async () => {
     const list = (...args: readonly string[]) => (isImage ? engine?.command(...args, "--all", "--quiet") : "")
-    const images = () => (isImage ? engine?.command("images", "--quiet") : "")
-    const before = images()
+    const images = (isCache: boolean) =>
+      ((isImage && engine?.command("images", "--format", "{{.Repository}} {{.ID}}")) || "")
+        .split("\n")
+        .filter((image) => image && image.includes("000000000000-cache ") === isCache)
+    const before = images(false)
     const { running, leftovers, temporary } = start(application(await mocks(), isImage), options)
     const exists = (path: string) => globSync(join(temporary, "*", path)).length > 0
     const isRunning = () => exists("environment/shared/service.redis/ready") && exists("logs/first.log")
@@ -120,7 +123,9 @@ describe.for([
     running.child.kill("SIGKILL")
     await expect(running).rejects.toThrow()
     await expect.poll(leftovers).toEqual([])
-    expect([list("ps"), images()]).toEqual(["", before])
+    expect([list("ps"), images(false)]).toEqual(["", before])
+    // It replaces that of the previous trial.
+    expect(images(true)).toHaveLength(isImage ? 1 : 0)
   })
 })
 

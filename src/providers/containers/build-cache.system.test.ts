@@ -1,4 +1,4 @@
-import { statfsSync, writeFileSync } from "node:fs"
+import { readFileSync, statfsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { afterAll, describe, expect, it, vi } from "vitest"
 import { realEngine } from "../../../test/support/engine.ts"
@@ -103,6 +103,25 @@ COPY --from=build /app/page /app/packages /app/\n`
       await images.forgetCache("shop", soon())
 
       expect(await entries()).toEqual(before)
+    })
+
+    it("is removed with its application after a build that was running meanwhile", async () => {
+      const tags = () =>
+        engine.command("images", "--format", "{{.Tag}}") + readFileSync(cacheFile, { flag: "a+" })
+      await release("preview.web", "5", "page")
+      expect(tags()).toContain("preview.web")
+      const removals: Promise<void>[] = []
+      const spec = {
+        context: contextOf("6", "page"),
+        commit: undefined,
+        network: "none",
+        cache: { name: "shop.web" },
+      } as const
+
+      await images.build(spec, () => removals.push(images.forgetCache("preview", soon())), soon())
+      await Promise.all(removals)
+
+      expect(tags()).not.toContain("preview.web")
     })
 
     it("is given up first when the disk is short of space, and then builds are refused", async () => {

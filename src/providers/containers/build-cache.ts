@@ -27,6 +27,8 @@ export class BuildCache {
   readonly #changes = new SerialQueue()
   /** By owner. They wait until no build is running, because that might have found them in the cache. */
   readonly #obsoleteTags = new Map<string, readonly string[]>()
+  /** The applications whose cache is to be removed. They wait likewise. */
+  readonly #forgotten = new Set<string>()
   #running = 0
   #info: Static<typeof Info> | undefined
 
@@ -73,13 +75,23 @@ export class BuildCache {
           if (this.#running > 0) return
           await this.#stages.remove([...this.#obsoleteTags.values()].flat(), soon())
           this.#obsoleteTags.clear()
+          await this.#removeForgotten(soon())
         })
         .catch((error: unknown) => note(`warning: the old build cache was not removed: ${errorText(error)}`))
     }
   }
 
   async forget(app: string, signal: AbortSignal): Promise<void> {
-    await this.#remove((owner) => owner === app || owner.startsWith(`${app}.`), signal)
+    this.#forgotten.add(app)
+    await this.#changes.run(() => this.#removeForgotten(signal))
+  }
+
+  async #removeForgotten(signal: AbortSignal): Promise<void> {
+    if (this.#running > 0) return
+    for (const app of this.#forgotten) {
+      await this.#remove((owner) => owner === app || owner.startsWith(`${app}.`), signal)
+      this.#forgotten.delete(app)
+    }
   }
 
   /** Removes the whole cache if the engine's disk is short of space, and then returns a sentence about that. */
@@ -87,18 +99,17 @@ export class BuildCache {
     const folder = await this.#storage(signal)
     if (folder === undefined) return undefined
     const free = freeBytesIn(folder)
-    if (free >= shortBytes || !(await this.#remove(() => true, signal))) return undefined
+    if (free >= shortBytes || !(await this.#changes.run(() => this.#remove(() => true, signal))))
+      return undefined
     return `the build cache was removed, because the disk of ${folder} had only ${formatSize(free)} free; it now has ${formatSize(freeBytesIn(folder))}`
   }
 
   /** The number of entries that were removed; none while a build is running. */
-  #remove(isMeant: (owner: string) => boolean, signal: AbortSignal): Promise<number> {
-    return this.#changes.run(async () => {
-      if (this.#running > 0) return 0
-      const tags = await this.#stages.tagsOf(isMeant, signal)
-      await this.#stages.remove(tags, signal)
-      return tags.length + (await this.#records.remove(isMeant, signal))
-    })
+  async #remove(isMeant: (owner: string) => boolean, signal: AbortSignal): Promise<number> {
+    if (this.#running > 0) return 0
+    const tags = await this.#stages.tagsOf(isMeant, signal)
+    await this.#stages.remove(tags, signal)
+    return tags.length + (await this.#records.remove(isMeant, signal))
   }
 
   async #withinFreeSpace<T>(signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {

@@ -75,7 +75,7 @@ async function releases(server: Server): Promise<void> {
     if (version === 0.3 * last || version === last) report({ version, ...(await settledUsage(server)) })
   }
   // The kept pool is stopped, so that this rollback needs the image.
-  await immunity("pools", "release", "papi", "--reason", "benchmark", "--yes")
+  await immunity("pools", "release", "papi", "--region", "production", "--reason", "benchmark", "--yes")
   await rollBack()
   report({ servingAfterRollback: await serving() })
 }

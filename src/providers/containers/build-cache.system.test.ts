@@ -108,7 +108,9 @@ COPY --from=build /app/page /app/packages /app/\n`
     it("is removed with its application after a build that was running meanwhile", async () => {
       const tags = () =>
         engine.command("images", "--format", "{{.Tag}}") + readFileSync(cacheFile, { flag: "a+" })
-      await release("preview.web", "5", "page")
+      // The records that both need belong to the first.
+      await release("shop.web", "6", "page")
+      await release("preview.web", "5", "preview")
       expect(tags()).toContain("preview.web")
       const removals: Promise<void>[] = []
       const spec = {

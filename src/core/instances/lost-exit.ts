@@ -7,3 +7,5 @@ export const lostExit = (because: string): Exit => ({
   because,
   lost: true,
 })
+
+export const lostWithEngine = lostExit("ended with a restart of the container engine")

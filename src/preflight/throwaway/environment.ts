@@ -37,7 +37,7 @@ import {
   type Server,
   type ServiceRequest,
 } from "./service-script.ts"
-import { type ModuleCall, sidecarsOf, startModule } from "./sidecars.ts"
+import { type ModuleCall, type Place, sidecarsOf, startModule } from "./sidecars.ts"
 import { Supervisor } from "./supervisor.ts"
 import { ThrowawayUnavailable } from "./unavailable.ts"
 
@@ -325,11 +325,7 @@ export class Environment {
     return this.#namespaces
   }
 
-  get #place(): {
-    readonly dir: string
-    readonly engine: string
-    readonly priority: JobPriority | undefined
-  } {
+  get #place(): Place {
     const { dir, engine, priority } = this.#options
     if (engine === undefined) throw new ThrowawayUnavailable("an image needs Docker or Podman")
     return { dir, engine, priority }

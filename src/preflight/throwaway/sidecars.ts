@@ -9,7 +9,11 @@ import { withOwnNode } from "../../providers/containers/own-node.ts"
 import { ThrowawayUnavailable } from "./unavailable.ts"
 
 /** A throwaway folder, and the socket of a container engine. */
-type Place = { readonly dir: string; readonly engine: string; readonly priority?: JobPriority | undefined }
+export type Place = {
+  readonly dir: string
+  readonly engine: string
+  readonly priority?: JobPriority | undefined
+}
 
 export type ModuleCall = {
   /** The path of one of Immunity's files, without its extension. It may import only Node's modules. */

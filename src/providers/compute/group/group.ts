@@ -1,5 +1,5 @@
 import { join } from "node:path"
-import { lostExit } from "../../../core/instances/lost-exit.ts"
+import { lostWithEngine } from "../../../core/instances/lost-exit.ts"
 import { endedMember, type MemberFacts, nextStartStep } from "../../../core/model/compose/start-order.ts"
 import type { Duration } from "../../../core/model/time.ts"
 import type { Exit } from "../../../core/state/events.ts"
@@ -254,7 +254,7 @@ export class Group {
 
 /** `because` continues the container's name. */
 function exitOf({ exitCode: code, outOfMemory, memoryLimit, hasEndedWithEngine }: Container): Exit {
-  if (hasEndedWithEngine) return { ...lostExit("ended with a restart of the container engine"), code }
+  if (hasEndedWithEngine) return { ...lostWithEngine, code }
   const limit = memoryLimit === undefined ? "" : ` at its limit of ${Math.round(memoryLimit / 1024 ** 2)} MB`
   if (outOfMemory) return { code, signal: "SIGKILL", because: `ran out of memory${limit}` }
   return code === 137

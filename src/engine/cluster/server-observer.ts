@@ -1,17 +1,17 @@
 import type { AppName, ServerName } from "../../core/model/ids.ts"
-import { Batcher, unlessAborted } from "../../lib/batcher.ts"
+import { Batcher } from "../../lib/batcher.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { about, countersAbout } from "../../lib/observed.ts"
 import type { Agent, Observed } from "../../ports/agent.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
 import type { Dependencies } from "../dependencies.ts"
-import { withTimeout } from "../with-timeout.ts"
+import { withHedging } from "../with-hedging.ts"
 import type { ClusterView } from "./cluster-view.ts"
 
 /** Batches that may be open at once on a server that does not respond. */
 const maxOpen = 4
 /** Without another server, nothing is gained by giving up on a busy one. One whose agent is gone fails at once. */
-const patienceWithOnlyServer = 6
+const attemptsWithOnlyServer = 6
 /** Applications per request, to keep responses small. */
 const maxBatchSize = 200
 
@@ -105,11 +105,7 @@ export class ServerObserver {
 
   #timed<T>(call: (limit: AbortSignal) => Promise<T>): Promise<T> {
     const { clock, pace, agents } = this.#parts
-    return withTimeout(
-      clock,
-      pace.call * (agents.size > 1 ? 1 : patienceWithOnlyServer),
-      undefined,
-      (limit) => unlessAborted(call(limit), limit),
-    )
+    const attempts = agents.size > 1 ? 1 : attemptsWithOnlyServer
+    return withHedging(clock, { attempts, every: pace.call }, call)
   }
 }

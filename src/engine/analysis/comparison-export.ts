@@ -44,9 +44,7 @@ export async function exportComparison(
       evidence.intervals(app, attempt, stage),
     ),
   )
-  const since =
-    (stage === "watching" ? rollout.recomparedAt : rollout.comparedSince) ?? Number.NEGATIVE_INFINITY
-  const intervals = (await evidence.intervals(app, number, stage)).filter((known) => known.from >= since)
+  const intervals = lastComparisonIn(await evidence.intervals(app, number, stage), rollout, stage)
   return [
     {
       type: "comparison",
@@ -63,4 +61,11 @@ export async function exportComparison(
     ...earlier.map((known) => ({ type: "earlier-attempt" as const, intervals: known })),
     ...intervals.map((interval) => ({ type: "interval" as const, ...interval })),
   ]
+}
+
+/** A resumed rollout is compared afresh. A stage that has measured nothing since then keeps its intervals. */
+function lastComparisonIn(all: readonly Interval[], rollout: Rollout, stage: Stage): readonly Interval[] {
+  const since = stage === "watching" ? rollout.recomparedAt : rollout.comparedSince
+  const fresh = all.filter(({ from }) => since === undefined || from >= since)
+  return fresh.length > 0 || stage === "watching" ? fresh : all
 }

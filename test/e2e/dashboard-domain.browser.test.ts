@@ -251,7 +251,10 @@ describe.skipIf(noBrowser !== undefined || !hasPebble)("the dashboard's domain",
     }
     await page.waitForURL(link)
     await look("proposal")
-    expect(await page.locator("main").innerText()).toMatch(/error.rate/i)
+    // Either the error rate or the signal for endpoints may be the first to prove the failures.
+    expect(await page.locator("main").innerText()).toMatch(
+      /with a proposed rollback: (error_rate: .* requests failed|endpoints: .* requests returned 500)/,
+    )
     await answer("Roll back")
     await cluster.climb(commit, "rolled-back")
     await page.reload()

@@ -1,12 +1,15 @@
-import { readFileSync, statfsSync, writeFileSync } from "node:fs"
+import { execFile, execFileSync } from "node:child_process"
+import { existsSync, readFileSync, statfsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { afterAll, describe, expect, it, vi } from "vitest"
+import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest"
 import { realEngine } from "../../../test/support/engine.ts"
 import { machineMemory, megabyte } from "../../lib/free-memory.ts"
 import { testFolder } from "../../testing/folders.ts"
 import { slowMinute } from "../../testing/wait.ts"
 import { buildImage } from "./build.ts"
+import { BuildCache } from "./build-cache.ts"
 import { dockerEngine } from "./docker.ts"
+import { EngineApi } from "./engine-api.ts"
 
 vi.setConfig({ testTimeout: 5 * slowMinute })
 vi.mock("node:fs", async (original) => {
@@ -24,6 +27,10 @@ for (const kind of ["podman", "docker"]) {
   if (kind === "docker")
     engines.push({ builder: "BuildKit", engine, mount: "--mount=type=tmpfs,target=/scratch" })
 }
+
+/** Debian's client has BuildKit built in, while Docker's own needs a plug-in. */
+const client = existsSync("/usr/bin/docker") ? "/usr/bin/docker" : "docker"
+type BuildRecord = { ID: string; Description: string; InUse: boolean }
 
 const soon = () => AbortSignal.timeout(3 * slowMinute)
 
@@ -125,6 +132,50 @@ COPY --from=build /app/page /app/packages /app/\n`
 
       expect(tags()).not.toContain("preview.web")
     })
+
+    if (builder === "BuildKit")
+      it.each(["has ended", "is still running"])(
+        "does not include that of the owner's overlapping build, which %s",
+        async (state) => {
+          const marker = `// ${state}, of the owner`
+          const isRunning = state === "is still running"
+          const step = `node -e "setTimeout(() => {}, ${isRunning ? 300_000 : 0}) ${marker}"`
+          const args = ["--host", `unix://${engine.socket}`, "build", contextOf(marker, "page", step)]
+          const options = { env: { ...process.env, DOCKER_BUILDKIT: "1" }, stdio: "pipe" } as const
+          const records = async () =>
+            ((await engine.call("GET", "/system/df")) as { BuildCache: BuildRecord[] | null }).BuildCache ??
+            []
+          const cancelled = new AbortController()
+          // The owner's build must not end during the next test.
+          onTestFinished(async () => {
+            cancelled.abort()
+            const inUse = async () => (await records()).filter(({ InUse }) => InUse)
+            await expect.poll(inUse, { timeout: slowMinute }).toEqual([])
+          }, 2 * slowMinute)
+          let owners: string[] = []
+          const cache = new BuildCache(new EngineApi(engine.socket), cacheFile)
+
+          await cache.during(
+            { name: "blog" },
+            () => undefined,
+            soon(),
+            async (_log, _signal, onBuildKit) => {
+              onBuildKit()
+              const before = (await records()).map(({ ID }) => ID)
+              if (isRunning) execFile(client, args, { ...options, signal: cancelled.signal }, () => undefined)
+              else execFileSync(client, args, options)
+              const hasStep = async () =>
+                (await records()).some(({ Description }) => Description.includes(marker))
+              await expect.poll(hasStep, { timeout: slowMinute }).toBe(true)
+              owners = (await records()).flatMap(({ ID }) => (before.includes(ID) ? [] : ID))
+              return engine.base
+            },
+          )
+
+          expect(owners.length).toBeGreaterThan(2)
+          expect(JSON.parse(readFileSync(cacheFile, "utf8")).blog.ids).toEqual([])
+        },
+      )
 
     it("is given up first when the disk is short of space, and then builds are refused", async () => {
       await release("shop.web", "4", "page")

@@ -1,4 +1,5 @@
 // BuildKit's cache has neither labels nor tags, so a file lists the records that each build has created.
+import { setTimeout } from "node:timers/promises"
 import { type Static, Type } from "typebox"
 import { Value } from "typebox/value"
 import { readJson, writeAtomically } from "../../lib/atomic-file.ts"
@@ -11,6 +12,8 @@ const Usage = Type.Object({
       Type.Array(
         Type.Object({
           ID: Type.String(),
+          Type: Type.Optional(Type.String()),
+          InUse: Type.Optional(Type.Boolean()),
           CreatedAt: Type.String(),
           LastUsedAt: Type.Optional(Type.Union([Type.Null(), Type.String()])),
         }),
@@ -32,6 +35,17 @@ type Owners = Static<typeof Owners>
 /** A record stays while one of this many builds has used it. */
 const keptBuilds = 3
 const idsPerRequest = 100
+/** BuildKit releases the records of a build a moment after its end. */
+const release = { checks: 10, everyMs: 500 }
+
+type CacheRecord = {
+  readonly id: string
+  readonly createdAt: number
+  readonly usedAt: number
+  readonly isInUse: boolean
+  /** It holds files that a client has synchronized, as `docker build` does and Immunity never does. */
+  readonly isFromClient: boolean
+}
 
 export class BuildKitRecords {
   readonly #api: EngineApi
@@ -43,12 +57,13 @@ export class BuildKitRecords {
     this.#file = file
   }
 
-  /** Gives an owner the records that were created since its build began, and removes those that it has stopped using. */
+  /** Gives an owner the records of its build that has just ended, and removes those that it has stopped using. */
   async claim(owner: string, since: number, signal: AbortSignal): Promise<void> {
-    const [owners, records] = [await this.#read(), await this.#list(signal)]
+    const [owners, records] = [await this.#read(), await this.#listOnceReleased(since, signal)]
     const { ids = [], builds: earlier = [] } = Object.hasOwn(owners, owner) ? (owners[owner] ?? {}) : {}
     const builds = [...earlier, since].slice(-keptBuilds)
-    const own = records.filter(({ id, createdAt }) => createdAt >= since || ids.includes(id))
+    const created = createdByBuild(records, since)
+    const own = records.filter((record) => created.includes(record) || ids.includes(record.id))
     await this.#write({ ...owners, [owner]: { ids: own.map(({ id }) => id), builds } })
     const [oldest = since] = builds
     await this.#prune(
@@ -79,15 +94,26 @@ export class BuildKitRecords {
     }
   }
 
-  async #list(signal: AbortSignal) {
+  async #listOnceReleased(since: number, signal: AbortSignal): Promise<readonly CacheRecord[]> {
+    for (let check = 1; ; check++) {
+      const records = await this.#list(signal)
+      const isReleased = !records.some(({ createdAt, isInUse }) => createdAt >= since && isInUse)
+      if (isReleased || check === release.checks) return records
+      await setTimeout(release.everyMs, undefined, { signal })
+    }
+  }
+
+  async #list(signal: AbortSignal): Promise<readonly CacheRecord[]> {
     const query = { type: "build-cache" }
     const { BuildCache } = await this.#api.call(Usage, { method: "GET", path: "/system/df", query, signal })
     return (BuildCache ?? [])
       .filter(({ ID }) => /^[a-z0-9]{10,64}$/.test(ID))
-      .map(({ ID, CreatedAt, LastUsedAt }) => ({
+      .map(({ ID, Type: type, InUse, CreatedAt, LastUsedAt }) => ({
         id: ID,
         createdAt: Date.parse(CreatedAt),
         usedAt: Date.parse(LastUsedAt ?? CreatedAt),
+        isInUse: InUse === true,
+        isFromClient: type === "source.local",
       }))
   }
 
@@ -99,4 +125,13 @@ export class BuildKitRecords {
   async #write(owners: Owners): Promise<void> {
     if (this.#file) await writeAtomically(this.#file, JSON.stringify(owners))
   }
+}
+
+/**
+ * A record does not name its build. A build that is still running holds its records, and one of the server's owner that
+ * has ended meanwhile has used files from a client. Its records cannot be told from ours, so none is claimed then.
+ */
+function createdByBuild(records: readonly CacheRecord[], since: number): readonly CacheRecord[] {
+  if (records.some(({ isFromClient, usedAt }) => isFromClient && usedAt >= since)) return []
+  return records.filter(({ createdAt, isInUse }) => createdAt >= since && !isInUse)
 }

@@ -1,7 +1,7 @@
 import type { Duration } from "../core/model/time.ts"
 import { unlessAborted } from "../lib/batcher.ts"
 import type { Clock } from "../ports/clock.ts"
-import { withTimeout } from "./with-timeout.ts"
+import { settlesWithin, withTimeout } from "./with-timeout.ts"
 
 /**
  * Repeats a query that has no response yet, and settles with the first attempt that does. Earlier attempts stay open,
@@ -23,16 +23,4 @@ export function withHedging<T>(
       if (open.length > 1) ended.abort("another attempt has ended")
     }
   })
-}
-
-async function settlesWithin(
-  clock: Pick<Clock, "sleep">,
-  forMs: Duration,
-  promise: Promise<unknown>,
-): Promise<boolean> {
-  const settled = new AbortController()
-  const end = (): void => settled.abort("settled")
-  promise.then(end, end)
-  await clock.sleep(forMs, settled.signal)
-  return settled.signal.aborted
 }

@@ -27,6 +27,19 @@ export async function withTimeout<T>(
   }
 }
 
+/** Waits for a promise, but no longer than `forMs`, and tells whether it has settled. */
+export async function settlesWithin(
+  clock: Pick<Clock, "sleep">,
+  forMs: Duration,
+  promise: Promise<unknown>,
+): Promise<boolean> {
+  const settled = new AbortController()
+  const end = (): void => settled.abort(done)
+  promise.then(end, end)
+  await clock.sleep(forMs, settled.signal)
+  return settled.signal.aborted
+}
+
 /** A constant reason, because an error with its stack for each call is costly. */
 const done = "done"
 

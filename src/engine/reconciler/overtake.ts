@@ -1,4 +1,5 @@
-import { changesKey, type Dependencies } from "../dependencies.ts"
+import type { Dependencies } from "../dependencies.ts"
+import { settlesWithin } from "../with-timeout.ts"
 
 /**
  * Calls `act` regularly for as long as a slow observation is pending. Resolves with true as soon as `act` does, and
@@ -9,12 +10,6 @@ export async function overtake(
   act: () => Promise<boolean>,
   { clock, pace }: Pick<Dependencies, "clock" | "pace">,
 ): Promise<boolean> {
-  const observed = new AbortController()
-  const end = (): void => observed.abort(changesKey)
-  observation.then(end, end)
-  for (;;) {
-    await clock.sleep(pace.busy, observed.signal)
-    if (observed.signal.aborted) return false
-    if (await act()) return true
-  }
+  while (!(await settlesWithin(clock, pace.busy, observation))) if (await act()) return true
+  return false
 }

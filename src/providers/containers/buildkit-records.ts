@@ -62,8 +62,8 @@ export class BuildKitRecords {
     const [owners, records] = [await this.#read(), await this.#listOnceReleased(since, signal)]
     const { ids = [], builds: earlier = [] } = Object.hasOwn(owners, owner) ? (owners[owner] ?? {}) : {}
     const builds = [...earlier, since].slice(-keptBuilds)
-    const created = createdByBuild(records, since)
-    const own = records.filter((record) => created.includes(record) || ids.includes(record.id))
+    const owned = new Set([...ids, ...createdByBuild(records, since).map(({ id }) => id)])
+    const own = records.filter(({ id }) => owned.has(id))
     await this.#write({ ...owners, [owner]: { ids: own.map(({ id }) => id), builds } })
     const [oldest = since] = builds
     await this.#prune(

@@ -1,13 +1,13 @@
 import { unreachable } from "../model/unreachable.ts"
 import type { ExternalEvent, ExternalRollback, Outcome } from "../state/external.ts"
 
-export const outcomeLabels: Readonly<Record<Outcome, string>> = {
+export const outcomeLabels = {
   pass: "Passed",
   fail: "Failed",
   inconclusive: "Inconclusive",
   "no-data": "No data",
   superseded: "Superseded",
-}
+} as const satisfies Record<Outcome, string>
 
 export const rollbackLabel = ({ state, attempts }: Pick<ExternalRollback, "state" | "attempts">): string =>
   ({

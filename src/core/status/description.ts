@@ -4,11 +4,15 @@ import type { Topic } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
 import type { Suspicion } from "../state/suspicion.ts"
+import type { ApplicationState } from "./state-meanings.ts"
 
 /** `bad` and `wait` need an operator's attention; `busy` proceeds by itself. */
 export type Tone = "ok" | "bad" | "busy" | "wait" | "none"
 
-export type StateName = { readonly name: string; readonly tone: Tone }
+/** These describe a finished rollout, and never an application. */
+type EndedRollout = "Succeeded" | "Rolled back" | "Cancelled"
+
+export type StateName = { readonly name: ApplicationState | EndedRollout; readonly tone: Tone }
 
 /** Everything that a status depends on. */
 export type Situation = {

@@ -66,11 +66,11 @@ export function rolloutState(rollout: Rollout): StateName {
   }
 }
 
-const progressName = ({ purpose }: Rollout, usual: string): string =>
+const progressName = ({ purpose }: Rollout, usual: StateName["name"]): StateName["name"] =>
   purpose === "restore" ? "Rolling back" : purpose === "bisect" ? "Bisecting" : usual
 
 /** The name of a hold by itself; "Paused" means only that an operator paused the application. */
-function holdName({ why, proposal }: Hold): string {
+function holdName({ why, proposal }: Hold): StateName["name"] {
   if (why === "halted") return "Halted"
   if (proposal !== undefined) return "Needs a decision"
   return why === "paused" ? "Paused" : "Held"

@@ -67,7 +67,7 @@ export function awaitingChecks({ app, conditions, at }: Situation): readonly (St
   const { checks, since = commit.foundAt } = commit.state
   const [title, results] = [titleOf(commit), describeChecks(unpassed)]
   const bypass = `To deploy it without its checks: immunity deploy ${app.app} ${shortCommit(commit.id)} --skip-checks --reason WHY`
-  const stuck = (name: string, cause: string, action: string): StateName & Description => ({
+  const stuck = (name: StateName["name"], cause: string, action: string): StateName & Description => ({
     name,
     tone: "wait",
     ...notDeployed(app, cause, `${action} ${bypass}`),

@@ -172,7 +172,7 @@ function compose(headline: State, outranked: readonly State[], notes: readonly s
 }
 
 function named(
-  name: string,
+  name: StateName["name"],
   tone: Tone,
   find: (situation: Situation) => Matches<Description>,
   announcement?: Announcement,

@@ -1,4 +1,5 @@
 import { writeFileSync } from "node:fs"
+import { relative } from "node:path"
 import { type Command, Help } from "commander"
 import { commands } from "../src/api/contract/commands.ts"
 import type { Definition } from "../src/api/contract/definition.ts"
@@ -6,19 +7,12 @@ import { type Operation, type Token, tokenFor } from "../src/api/contract/operat
 import { reads } from "../src/api/contract/reads.ts"
 import { createProgram } from "../src/cli/program.ts"
 import { serviceRows, topLevelRows } from "../src/config/compose/keys.ts"
-import {
-  endpointWords,
-  fieldWords,
-  fileWords,
-  pageWords,
-  requestWords,
-  segmentWords,
-  type WordList,
-} from "../src/core/model/word-lists.ts"
+import { type Meaning, stateMeanings } from "../src/core/status/state-meanings.ts"
 import { exit, exitMeanings } from "../src/lib/exit.ts"
 import { type OwnMetric, ownMetrics } from "../src/telemetry/metric-list.ts"
 import { type Input, inputs } from "../test/limits/inputs.ts"
 import { pages } from "../test/manual/pages.ts"
+import { engineTable } from "./engine-table.ts"
 import { judgeTables } from "./judge-reference.ts"
 import { manualFigures } from "./manual-figures.ts"
 import { verificationTables } from "./verification-example.ts"
@@ -38,11 +32,7 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
       ["Exit code", "Meaning"],
       ...Object.entries(exit).map(([name, code]) => [String(code), exitMeanings[name as keyof typeof exit]]),
     ],
-    operations: [
-      ["Operation", "Description"],
-      ...operations.map((operation) => [addressOf(operation), operation.summary]),
-    ],
-    limits: [["input", "limit", "error above the limit"], ...(await Promise.all(inputs.flatMap(limitOf)))],
+    limits: [["Input", "Limit"], ...inputs.flatMap(limitOf)],
     access: [
       ["operation", "no token", "push token", "server's token", "people with the role", "form on a page"],
       ...operations.map((operation) => [addressOf(operation), ...accessTo(operation)]),
@@ -51,12 +41,6 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
     "compose top keys": composeKeys(topLevelRows),
     ...judgeTables(),
     ...verificationTables(),
-    "file words": wordsOf(fileWords),
-    "segment words": wordsOf(segmentWords),
-    "endpoint words": wordsOf(endpointWords),
-    "request words": wordsOf(requestWords),
-    "field words": wordsOf(fieldWords),
-    "page words": wordsOf(pageWords),
     metrics: [
       ["metric", "type", "labels", "description"],
       ...Object.entries<OwnMetric>(ownMetrics).map(([name, { type, labels = [], help }]) => [
@@ -69,6 +53,8 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
   }
   const parts = {
     ...Object.fromEntries(Object.entries(tables).map(([name, rows]) => [name, table(rows)])),
+    engines: engineTable(),
+    states: stateTables(),
     keys: yamlReference(),
     ...manualFigures(),
   }
@@ -76,15 +62,22 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
   return new Map(marked.map(({ file, text }) => [file, filled(text, parts)]))
 }
 
-const limitOf = ({ name, unit, max, bring }: Input): readonly Promise<Row>[] =>
-  max === undefined
-    ? []
-    : [bring(max + 1).then((refusal = "") => [name, `${max.toLocaleString("en")} ${unit}`.trim(), refusal])]
+const limitOf = ({ name, unit, max }: Input): readonly Row[] =>
+  max === undefined ? [] : [[name, `${max.toLocaleString("en")} ${unit}`.trim()]]
 
-const wordsOf = (lists: Readonly<Record<string, WordList>>): readonly Row[] => [
-  ["Meaning", "Words"],
-  ...Object.values(lists).map(({ reason, words }) => [reason, quoted(words)]),
-]
+/** A table for each group of states, with a row for each cause of a state. */
+const stateTables = (): string =>
+  Object.entries(stateMeanings)
+    .map(([heading, states]) => {
+      const rows = Object.entries<readonly Meaning[]>(states).flatMap(([name, meanings]) =>
+        meanings.map(({ means, see }) => [name, see ? `${means} ([details](${linkTo(see)}))` : means]),
+      )
+      return `### ${heading}\n\n${table([["Status", "Meaning"], ...rows])}`
+    })
+    .join("\n")
+
+/** As a link on docs/operate/troubleshooting.md, which has the tables of states. */
+const linkTo = (page: string): string => relative("docs/operate", page).replace(/^troubleshooting\.md/, "")
 
 const composeKeys = (rows: typeof serviceRows): readonly Row[] => [
   ["Keys", "Treatment", "Note"],

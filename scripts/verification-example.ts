@@ -12,7 +12,7 @@ const reactions: Readonly<Record<string, string>> = {
   "reported external": "Reports that the cause is probably external, and keeps the release",
 }
 
-/** The tables of the worked example in docs/analysis/verification.md, as the real rules decide them. */
+/** The tables of the worked example in docs/analysis/watching.md#verification-by-use, as the real rules decide them. */
 export const verificationTables = (): Readonly<Record<string, readonly Row[]>> => ({
   "broken release": mondayMorning(["new"]),
   "broken dependency": mondayMorning(["new", "previous"]),

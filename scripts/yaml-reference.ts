@@ -8,6 +8,7 @@ import {
 } from "../src/config/key-descriptions.ts"
 import { PinsSchema } from "../src/config/schema.ts"
 import { keysOf, type Schema, type SchemaKey } from "../src/config/schema-keys.ts"
+import { anchorOf } from "../test/manual/pages.ts"
 import { descriptions, documentedKeys, fragmentWith } from "./yaml-examples.ts"
 
 const pinnable = new Set(
@@ -29,19 +30,19 @@ export function yamlReference(): string {
 function sectionOf(path: string, keys: readonly SchemaKey[], described: KeyDescription): string {
   const { about, see, example } = described
   const isRequired = keys.every(({ required }) => required.includes(path.split(".").at(-1) ?? ""))
-  const fallback = defaultOf(described) ?? (isRequired ? "none; the key is required" : "none")
+  const fallback = defaultOf(described)
+  const outer = descriptions[path.replace(/(\[\]|\.NAME)?\.[^.]+$|^[^.]+$/, "")]
   const choices = choicesOf(keys[0]?.schema ?? {})
   const facts = [
-    `Default: ${fallback}.`,
+    fallback === undefined ? isRequired && "Required." : `Default: ${fallback}.`,
     choices.length > 1 && `Values: ${choices.map((choice) => `\`${choice}\``).join(", ")}.`,
-    rollbackEffects[described.rollback],
+    described.rollback !== outer?.rollback && rollbackEffects[described.rollback],
     describeLosses(described),
     canBePinned(path) && "A server can pin it.",
   ]
   return [
     `${path.includes(".") ? "###" : "##"} \`${path}\``,
-    see === undefined ? about : `${about} See [${titleOf(see)}](../${see}).`,
-    facts.filter(Boolean).join(" "),
+    [about, ...facts, see && `See [${titleOf(see)}](../${see}).`].filter(Boolean).join(" "),
     `\`\`\`yaml\n${compactYaml(fragmentWith(path, example, described))}\`\`\``,
   ].join("\n\n")
 }
@@ -56,8 +57,12 @@ function choicesOf({ anyOf, items }: Schema): readonly string[] {
   return forms.every((form) => "const" in form) ? [...new Set(forms.map((form) => String(form.const)))] : []
 }
 
-const titleOf = (link: string): string =>
-  /^# (.+)/.exec(readFileSync(`docs/${link.split("#")[0]}`, "utf8"))?.[1] ?? link
+/** The heading that a link leads to. */
+function titleOf(link: string): string {
+  const [page, anchor] = link.split("#")
+  const titles = readFileSync(`docs/${page}`, "utf8").match(/(?<=^#+ ).+/gm) ?? []
+  return titles.find((title) => anchor === undefined || anchorOf(title) === anchor) ?? link
+}
 
 const maxInlineLength = 90
 

@@ -8,7 +8,7 @@ import { needsRouter } from "./signals.ts"
 export const rollbackEffects = {
   restored: "A rollback restores the older value.",
   kept: "A rollback does not take it back.",
-  unused: "It applies to the rollouts of its own commit, not to a rollback to that commit.",
+  unused: "A rollback does not use it.",
 } as const
 
 const lossNames: Readonly<Record<LossKind, string>> = {
@@ -72,7 +72,7 @@ export const keyDescriptions = (): Readonly<Record<string, KeyDescription>> => (
     rollback: "unused",
     loses: [],
     default: true,
-    see: "analysis/verification.md",
+    see: "analysis/watching.md#verification-by-use",
     example: false,
   },
 })
@@ -85,7 +85,6 @@ export function describeLosses({ loses }: KeyDescription): string {
   const checked = loses.flatMap((kind) => (kind === "unchecked" ? [] : lossNames[kind]))
   const list = new Intl.ListFormat("en-GB", { type: "disjunction" }).format(checked)
   return [
-    loses.length === 0 && "A change loses no data, password or address.",
     checked.length > 0 && `A change that would lose ${list} [stops the release](../deploy/losses.md).`,
     loses.includes("unchecked") && "Immunity cannot tell whether a new value leads to other data.",
   ]

@@ -92,7 +92,7 @@ static:
   about: Serves a folder of `build.output` as a static site, in place of `start`. A folder name is short for `static.root`.
   rollback: restored
   loses: [folder]
-  see: deploy/static-sites.md
+  see: start/frameworks.md#vite-and-other-static-sites
   example: dist
 static.root:
   about: The folder of the site.
@@ -389,7 +389,7 @@ processes.NAME.schedule:
   about: Makes the process type a scheduled command, which has no `size`, `strategy` or `drain`. The fields are minute, hour, day, month and weekday, with `*`, lists, ranges and steps. If both day and weekday are restricted, either is enough, unless one of them begins with `*`. `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` also work.
   rollback: restored
   loses: []
-  see: deploy/scheduled-commands.md
+  see: deploy/processes.md#scheduled-commands
   example: 30 3 * * Mon-Fri
 processes.NAME.zone:
   about: The time zone of `schedule`.
@@ -470,7 +470,7 @@ router:
   rollback: restored
   loses: [unchecked]
   otherwise: "`embedded`, or `alb` if the regions have `aws`"
-  see: platforms/haproxy.md
+  see: advanced.md#haproxy
   example: haproxy
 
 gateway:
@@ -505,7 +505,7 @@ run.protocol:
   rollback: restored
   loses: []
   default: http1
-  see: deploy/grpc.md
+  see: advanced.md#http2-and-grpc
   example: grpc
 run.health:
   about: The health check. `none` is for an application that serves no HTTP, which is healthy while its process runs.
@@ -562,7 +562,7 @@ run.health.replaceAfter:
   rollback: restored
   loses: []
   otherwise: "`30s`"
-  see: operate/outages.md#hung-instances
+  see: operate/troubleshooting.md#hung-instances
   example: 5m
 run.drain:
   about: The time that requests in progress have to finish before an instance stops.
@@ -668,7 +668,7 @@ browser:
   about: Loads pages of a release in Chromium before it receives traffic.
   rollback: unused
   loses: []
-  see: analysis/browser-check.md
+  see: analysis/rehearsal.md#browser-check
   example: { pages: [/] }
 browser.pages:
   about: From 1 to 20 paths.
@@ -743,7 +743,7 @@ hooks:
   about: Calls a URL or runs a command at a stage of a release. Each hook has either `webhook` or `run`.
   rollback: unused
   loses: []
-  see: deploy/hooks.md
+  see: deploy/regions.md#hooks
   example: { purge-cdn: { at: after-success, run: ./purge.sh } }
 hooks.NAME.at:
   about: The stage. `before-build` supports only `webhook`.
@@ -780,7 +780,7 @@ previews:
   about: The limits and the host name of branch previews.
   rollback: kept
   loses: [password]
-  see: deploy/previews.md
+  see: deploy/regions.md#preview-a-branch
   example: { for: 1d, max: 10 }
 previews.for:
   about: How long a preview lasts, at most `30d`.
@@ -1053,7 +1053,7 @@ regions[].mirror:
   about: Sends copies of another region's GET and HEAD requests to a new release here, and discards the responses. A region's name is short for `mirror.from`.
   rollback: unused
   loses: []
-  see: deploy/regions.md#mirror-production-traffic
+  see: advanced.md#mirror-production-traffic
   example: production
   region: sandbox
 regions[].mirror.from:
@@ -1106,7 +1106,7 @@ regions[].compare.for:
   rollback: unused
   loses: []
   otherwise: at most `5m`; the step ends once its evidence suffices
-  see: analysis/rollout-duration.md
+  see: concepts/analysis.md#too-little-traffic-to-tell
   example: 10m
 regions[].compare.warmup:
   about: The least time that cold instances get before their latency counts.
@@ -1132,7 +1132,7 @@ regions[].compare.undecided:
   rollback: unused
   loses: []
   otherwise: the release advances if its possible harm is small
-  see: analysis/decisions.md#too-little-traffic-to-tell
+  see: concepts/analysis.md#too-little-traffic-to-tell
   example: approve
 regions[].compare.undecided.harm:
   about: The number of additional failures per minute that an inconclusive release may cause.
@@ -1179,7 +1179,7 @@ regions[].bake:
   rollback: unused
   loses: []
   otherwise: at most `5m` in production, until the evidence suffices, and `0s` elsewhere
-  see: analysis/rollout-duration.md
+  see: concepts/analysis.md#too-little-traffic-to-tell
   example: 30m
 regions[].watch:
   about: How long a release is watched for late faults after its rollout, at most `23h`.
@@ -1205,7 +1205,7 @@ regions[].sticky:
   rollback: restored
   loses: []
   default: none
-  see: deploy/sessions.md
+  see: deploy/sessions.md#sessions-held-in-memory
   example: sessions
 regions[].sticky.cookie:
   about: The cookie whose value chooses the release.
@@ -1472,7 +1472,7 @@ responses.paths:
   about: Further GET requests for rehearsals and for the comparison of responses.
   rollback: unused
   loses: []
-  see: analysis/responses.md
+  see: advanced.md#compare-the-responses
   example: [/api/items]
   beside: &rehearse { rehearse: true }
 responses.accept:
@@ -1612,7 +1612,7 @@ decisions:
   rollback: unused
   loses: []
   otherwise: the default table
-  see: analysis/decisions.md
+  see: advanced.md#write-your-own-decision-table
   example: { default: hold, rules: &rules [{ id: pass, when: { all: ok }, then: advance }] }
 decisions.policy:
   about: How matching rules are combined. The most cautious one wins, and there is no other choice.
@@ -1705,7 +1705,7 @@ autonomy:
   rollback: unused
   loses: []
   otherwise: every action is `auto`
-  see: analysis/adopting.md
+  see: advanced.md#automate-in-stages
   example: { default: dry-run }
 autonomy.default:
   about: The mode of every action that has none of its own.
@@ -1820,7 +1820,7 @@ lock:
   about: How a failure locks deployments.
   rollback: unused
   loses: []
-  see: concepts/blockers.md
+  see: operate/troubleshooting.md#blockers
   example: { scope: region }
 lock.on:
   about: The actions that lock deployments.
@@ -1871,7 +1871,7 @@ failures:
   about: Stops one instance of each region regularly, to check that the application survives it.
   rollback: restored
   loses: []
-  see: operate/planned-failures-and-drills.md#planned-failures
+  see: advanced.md#planned-failures-and-drills
   example: { every: 24h }
   with: &two { regions: [{ name: production, listen: 8102, size: 2 }] }
 failures.every:
@@ -1906,14 +1906,14 @@ maxAge:
   about: Replaces instances that are older than this, one at a time.
   rollback: restored
   loses: []
-  see: operate/planned-failures-and-drills.md#planned-failures
+  see: advanced.md#planned-failures-and-drills
   example: 7d
 
 drill:
   about: Rebuilds each production region regularly as a temporary copy, and tests it.
   rollback: restored
   loses: []
-  see: operate/planned-failures-and-drills.md#drills
+  see: advanced.md#planned-failures-and-drills
   example: { every: 7d }
 drill.every:
   about: The interval between drills.
@@ -1962,7 +1962,7 @@ skewProtection:
   rollback: restored
   loses: []
   default: 12h
-  see: deploy/version-skew.md
+  see: deploy/sessions.md#version-skew-protection
   example: 1h
 skewCookie:
   about: Whether pages get the release cookie only while the traffic is split, or `always`, which keeps them out of shared caches.
@@ -1975,7 +1975,7 @@ freeze:
   about: Periods in which no rollout starts or advances. Rollbacks still work. A server's pinned freezes are added to these.
   rollback: unused
   loses: []
-  see: concepts/blockers.md
+  see: operate/troubleshooting.md#blockers
   example: [{ name: weekend, when: Fri 16:00 - Mon 08:00, zone: UTC }]
 freeze[].name:
   about: The name that the status shows.

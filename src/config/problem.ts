@@ -1,7 +1,7 @@
 /** An error in a configuration file: position, description and fix. */
 export type Problem = {
   readonly severity: "error" | "warning"
-  /** C0xx syntax, C1xx shape, C2xx references, C3xx decisions; docs/reference/validation-codes.md explains each. */
+  /** C0xx syntax, C1xx shape, C2xx references, C3xx decisions. */
   readonly code: string
   readonly file: string
   readonly line: number

@@ -22,7 +22,7 @@ import { servedRoutes } from "../../src/testing/served-routes.ts"
 import { pages } from "../../web/pages.tsx"
 import { apiAlone, token } from "../support/api-alone.ts"
 
-const page = "docs/reference/access.md"
+const page = "docs/reference/http-api.md"
 const folder = sharedFolder()
 
 /** A rollout of Ana's commit waits at a gate that she may not open. */
@@ -135,7 +135,7 @@ const bodyOf = (name: string, definition: Definition): string => {
   return JSON.stringify(Object.fromEntries(fields.filter(([field]) => field in definition.body.properties)))
 }
 
-describe("the table of docs/reference/access.md", () => {
+describe("the table of docs/reference/http-api.md", () => {
   it("has a row for each route, apart from pages", () => {
     const pages =
       /^get \/($|a\/|e\/|assets\/|docs\/|login(\/|$))|^post (\/login|\/logout|\/a\/\{app\}\/do\/\{verb\})$/

@@ -1,16 +1,10 @@
 import { existsSync, globSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { expect, it } from "vitest"
-import { pages, proseOf } from "./pages.ts"
+import { anchorOf, pages, proseOf } from "./pages.ts"
 
-/** As GitHub derives them from headings. */
 const anchorsOf = (text: string) =>
-  [...proseOf(text).matchAll(/^#+ (.+)/gm)].map(([, title = ""]) =>
-    title
-      .toLowerCase()
-      .replaceAll(/[^\p{L}\p{N} _-]/gu, "")
-      .replaceAll(" ", "-"),
-  )
+  [...proseOf(text).matchAll(/^#+ (.+)/gm)].map(([, title = ""]) => anchorOf(title))
 
 const anchors = new Map(pages.map(({ file, text }) => [file, anchorsOf(text)]))
 
@@ -46,14 +40,6 @@ it("every page that a message, a comment or a manifest names exists", () => {
 
 it("the index lists every page of the manual", () => {
   const listed = ["docs/README.md", ...linkedFrom("docs/README.md")]
-  const manual = [...anchors.keys()].filter((file) => /^docs\/(?!internals|adr)/.test(file))
+  const manual = [...anchors.keys()].filter((file) => /^docs\/(?!internals)/.test(file))
   expect(manual.filter((file) => !listed.includes(file))).toEqual([])
-})
-
-it("the troubleshooting page has a row for every state of an application", () => {
-  const ranking = readFileSync("src/core/status/status.ts", "utf8")
-  const states = [...ranking.matchAll(/named\("(.+?)"/g)].map(([, name]) => name)
-  const rows = [...readFileSync("docs/operate/troubleshooting.md", "utf8").matchAll(/^\| (.+?) \|/gm)]
-  expect(states.length).toBeGreaterThan(20)
-  expect(rows.flatMap(([, names = ""]) => names.split(", "))).toEqual(expect.arrayContaining(states))
 })

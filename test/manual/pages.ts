@@ -19,3 +19,10 @@ export const blocks: readonly Block[] = pages.flatMap(({ file, text }) =>
 )
 
 export const proseOf = (text: string): string => text.replaceAll(fence, "")
+
+/** As GitHub derives it from a heading. */
+export const anchorOf = (title: string): string =>
+  title
+    .toLowerCase()
+    .replaceAll(/[^\p{L}\p{N} _-]/gu, "")
+    .replaceAll(" ", "-")

@@ -13,7 +13,7 @@ export function addSimulateCommand(program: Command): void {
     .option("--tolerate-latency <amounts>", "the tolerated increase over the baseline", "25%,20ms")
     .addHelpText(
       "after",
-      "\nExit codes: 0 good, 5 worse, 7 inconclusive. File format: docs/analysis/simulate.md",
+      "\nExit codes: 0 good, 5 worse, 7 inconclusive. File format: docs/advanced.md#analyze-recorded-measurements",
     )
     .action(async (options: SimulateOptions) => {
       const { simulate } = await import("../../tools/simulate/simulate.ts")

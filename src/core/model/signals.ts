@@ -53,7 +53,7 @@ export type Sides<T> = { readonly canary: T; readonly baseline: T }
 
 export type Counts = Readonly<Record<string, number>>
 
-/** Counts by endpoint (`GET /products/:id`) and feature (`status:200`); docs/internals/router.md lists the features. */
+/** Counts by endpoint (`GET /products/:id`) and feature (`status:200`). */
 export type EndpointCounts = Readonly<Record<string, Counts>>
 
 export type LogCounts = {

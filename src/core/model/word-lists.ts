@@ -1,4 +1,4 @@
-// The words on which the default signals and rehearsals rely. docs/reference/word-lists.md is generated from them.
+// The words on which the default signals and rehearsals rely. The manual links to this file.
 
 export type WordList = {
   /** Each is a regular expression, usually a plain word. */

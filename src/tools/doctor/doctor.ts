@@ -183,7 +183,7 @@ function failOver(timeline: Timeline): readonly Diagnosis[] {
           about,
           state: "problem",
           says: "this URL points to a read-only standby",
-          next: "use a URL that always points to the primary (docs/platforms/several-servers.md#several-control-planes)",
+          next: "use a URL that always points to the primary (docs/platforms/several-servers.md#database-failover)",
         },
       ]
     default:

@@ -3,7 +3,7 @@ ARG BASE=docker.io/library/node:24
 FROM ${BASE} AS package
 COPY . /checkout/
 WORKDIR /checkout
-RUN node scripts/image/libraries.ts /package && cp -R package.json LICENSE bin dist examples /package/
+RUN node scripts/image/copy-package.ts /package
 
 FROM ${BASE}
 COPY --from=package /package /opt/immunity

@@ -11,8 +11,8 @@ import { buildImage } from "../src/providers/containers/build.ts"
 import { dockerEngine } from "../src/providers/containers/index.ts"
 import { callEngine } from "../src/providers/containers/wire.ts"
 import { buildBaseImage } from "../src/tools/containers/base-image.ts"
-import { runtimeLibraries } from "./image/libraries.ts"
 import { installedPostgres, postgresDockerfile } from "./image/postgres.ts"
+import { runtimeLibraries } from "./libraries.ts"
 
 /** Tools of the launcher, of agents, builds and tests, and of the Dockerfile. */
 const tools =
@@ -45,8 +45,8 @@ async function buildAll(socket: string): Promise<void> {
     ".dockerignore",
     "package.json",
     "package-lock.json",
-    "LICENSE",
-    "scripts/image/libraries.ts",
+    "scripts/libraries.ts",
+    "scripts/image/copy-package.ts",
     ...files,
     ...runtimeLibraries(),
   ])

@@ -37,7 +37,7 @@ if ! [ node_modules/.bin/node -ef .node/bin/node ]; then
   [ "$node" != "$PWD/.node/bin/node" ] || ln -sf "$node" node_modules/.bin/node
 fi
 
-newer=$(find src web deploy/monitoring scripts/bundle.ts tsconfig*.json web/live/tsconfig.json package-lock.json -newer dist/.built -type f 2>/dev/null | head -n 1 || true)
+newer=$(find src web deploy/monitoring scripts/bundle.ts scripts/libraries.ts tsconfig*.json web/live/tsconfig.json package-lock.json -newer dist/.built -type f 2>/dev/null | head -n 1 || true)
 if [ ! -f dist/.built ] || [ -n "$newer" ]; then
   npm run --silent build >&2
 fi

@@ -1,5 +1,6 @@
 import { type Command, Help } from "commander"
 import { exit, exitMeanings, Stop } from "../lib/exit.ts"
+import { manualIndex } from "../lib/version.ts"
 import { group } from "./groups.ts"
 
 export const dailyCommands: Readonly<Record<string, string>> = {
@@ -78,7 +79,8 @@ function summary(program: Command): string {
     ...Object.entries(dailyCommands).map(([name, text]) => row(name, text)),
     "",
     ...Object.keys(groupedCommands).map((name) => row(name, group(program, name).description())),
-    "For more, run: immunity help <command>, or immunity help advanced\n",
+    "For more, run: immunity help <command>, or immunity help advanced",
+    `The manual: ${manualIndex}\n`,
   ].join("\n")
 }
 

@@ -1,5 +1,5 @@
 // Generates files, and runs those that the pins accept through the real decisions.
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, it } from "vitest"
 import type { Policy } from "../core/model/policy.ts"
 import { watchedIn } from "../core/watch/watch.ts"
@@ -62,10 +62,13 @@ function policyOf(changes: readonly Change[], pins: object): Policy | undefined 
 }
 
 /** Pushes each change alone, and then combinations, on top of a release with the default settings. */
-function forAcceptedFiles(pins: object, check: (world: CoreWorld, policy: Policy) => void): void {
+async function forAcceptedFiles(
+  pins: object,
+  check: (world: CoreWorld, policy: Policy) => void,
+): Promise<void> {
   const all = [...weakening, ...harmless]
   const first = policyOf([], pins)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(all, { minLength: 2, maxLength: 4 }), (changes) => {
       const policy = policyOf(changes, pins)
       fc.pre(policy !== undefined)
@@ -98,31 +101,40 @@ function regress(world: CoreWorld, { metrics }: Policy, failing: string): void {
 const automatic = { autonomy: { rollback: "auto" } }
 const compared = { regions: { live: { compare: { for: "10m" } } } }
 
-it.each([automatic, { ...automatic, ...compared }])("under %j, failing requests cause a rollback", (pins) => {
-  forAcceptedFiles(pins, (world, policy) => {
-    regress(world, policy, "error_rate")
-    expect(newest(world, "live").phase.name).toBe("rolled-back")
-  })
-})
+it.each([automatic, { ...automatic, ...compared }])(
+  "under %j, failing requests cause a rollback",
+  async (pins) => {
+    await forAcceptedFiles(pins, (world, policy) => {
+      regress(world, policy, "error_rate")
+      expect(newest(world, "live").phase.name).toBe("rolled-back")
+    })
+  },
+)
 
-it.each(["error_rate", "latency_p99"])("under an automatic halt, a worse %s loses its traffic", (metric) => {
-  forAcceptedFiles({ autonomy: { halt: "auto" } }, (world, policy) => {
-    regress(world, policy, metric)
-    expect(weights(world, "live")?.[1]).toBe(100)
-  })
-})
+it.each(["error_rate", "latency_p99"])(
+  "under an automatic halt, a worse %s loses its traffic",
+  async (metric) => {
+    await forAcceptedFiles({ autonomy: { halt: "auto" } }, (world, policy) => {
+      regress(world, policy, metric)
+      expect(weights(world, "live")?.[1]).toBe(100)
+    })
+  },
+)
 
-it.each([automatic, compared, { metrics: "http" }])("under %j, a slower release is not promoted", (pins) => {
-  forAcceptedFiles(pins, (world, policy) => {
-    regress(world, policy, "latency_p99")
-    expect(["holding", "rolled-back"]).toContain(newest(world, "live").phase.name)
-  })
-})
+it.each([automatic, compared, { metrics: "http" }])(
+  "under %j, a slower release is not promoted",
+  async (pins) => {
+    await forAcceptedFiles(pins, (world, policy) => {
+      regress(world, policy, "latency_p99")
+      expect(["holding", "rolled-back"]).toContain(newest(world, "live").phase.name)
+    })
+  },
+)
 
 it.each([automatic, { signals: { history: true } }, { regions: { live: { watch: "2h" } } }])(
   "under %j, a release is watched half an hour later, beside its predecessor",
-  (pins) => {
-    forAcceptedFiles(pins, (world) => {
+  async (pins) => {
+    await forAcceptedFiles(pins, (world) => {
       world.allTheWay()
       world.turn(1_800_000)
       world.settle()

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, it } from "vitest"
 import { autonomyFor } from "../core/decision/autonomy.ts"
 import type { Policy } from "../core/model/policy.ts"
@@ -113,9 +113,9 @@ const files = fc
   .tuple(attempts(topLevel), attempts(regional), fc.subarray([{ name: "decoy", listen: 8102 }]))
   .map(([top, region, decoys]) => ({ ...top, regions: [...withLive(region).regions, ...decoys] }))
 
-function expectUnchanged(pins: object, effectOf: (policy: Policy) => unknown): void {
+async function expectUnchanged(pins: object, effectOf: (policy: Policy) => unknown): Promise<void> {
   const expected = effectOf(resolved({}, pins))
-  fc.assert(
+  await fc.assert(
     fc.property(files, (file) => {
       const result = read(file, pins)
       fc.pre("policy" in result)
@@ -191,13 +191,13 @@ const effects: Record<string, (policy: Policy) => unknown> = {
   gateway: ({ regions }) => regions[1]?.platform,
 }
 
-it.each(Object.keys(topLevel))("no file changes the effect of a pinned %s", (key) => {
+it.each(Object.keys(topLevel))("no file changes the effect of a pinned %s", async (key) => {
   const pins = { [key]: topLevel[key]?.[0] }
-  expectUnchanged(pins, effects[key] ?? ((policy) => Reflect.get(policy, key)))
+  await expectUnchanged(pins, effects[key] ?? ((policy) => Reflect.get(policy, key)))
 })
 
-it.each(Object.keys(regional))("no file changes the effect of a region's pinned %s", (key) => {
-  expectUnchanged({ regions: { live: { [key]: regional[key]?.[0] } } }, ({ regions }) =>
+it.each(Object.keys(regional))("no file changes the effect of a region's pinned %s", async (key) => {
+  await expectUnchanged({ regions: { live: { [key]: regional[key]?.[0] } } }, ({ regions }) =>
     (determines[key] ?? [key]).map((field) => {
       const value = Reflect.get(regions[1] ?? {}, field)
       // The default baseline depends on the region's position and mirror.
@@ -218,12 +218,12 @@ it("no file changes the effect of a region's pinned aws", () => {
   expect(pinned.regions[0]?.platform).toEqual(resolved(workers({ aws }), {}).regions[0]?.platform)
 })
 
-it("any autonomy pin takes precedence over any autonomy setting of the file", () => {
+it("any autonomy pin takes precedence over any autonomy setting of the file", async () => {
   const mode = fc.constantFrom("auto", "manual", "dry-run")
   const actions = { advance: mode, halt: mode, rollback: mode }
   const regions = fc.record({ live: fc.record(actions, { requiredKeys: [] }) })
   const autonomy = fc.record({ ...actions, default: mode, regions }, { requiredKeys: [] })
-  fc.assert(
+  await fc.assert(
     fc.property(autonomy, autonomy, (file, pin) => {
       const result = read({ autonomy: file }, { autonomy: pin })
       fc.pre("policy" in result)

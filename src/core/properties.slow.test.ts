@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import type { CoreWorld } from "../testing/core-world.ts"
 import { randomSteps, runSteps } from "../testing/random-core-steps.ts"
@@ -97,8 +97,8 @@ const lockedThenAddedAgain = [
 const crashedTwice = ["crash", "turns", "crash", "turn", "turn"].map((kind) => [kind, 0] as [string, number])
 
 describe("after any events in any order", () => {
-  it("traffic goes to healthy instances, the last ones excepted; pools are never emptied under their users, one rollout a region", () => {
-    fc.assert(
+  it("traffic goes to healthy instances, the last ones excepted; pools are never emptied under their users, one rollout a region", async () => {
+    await fc.assert(
       fc.property(randomSteps, (acted) => {
         runSteps(acted, check)
       }),
@@ -106,8 +106,8 @@ describe("after any events in any order", () => {
     )
   })
 
-  it("a rollback is locked and quarantined in its own decision, and nothing starts while locked", () => {
-    fc.assert(
+  it("a rollback is locked and quarantined in its own decision, and nothing starts while locked", async () => {
+    await fc.assert(
       fc.property(randomSteps, (acted) => {
         const world = runSteps(acted)
         let locks = 0
@@ -129,8 +129,8 @@ describe("after any events in any order", () => {
     )
   })
 
-  it("the journal alone gives the state, and the same input the same decision", () => {
-    fc.assert(
+  it("the journal alone gives the state, and the same input the same decision", async () => {
+    await fc.assert(
       fc.property(randomSteps, (acted) => {
         const world = runSteps(acted)
         const folded = world.events.reduce(evolve, emptyApplication("papi"))
@@ -142,8 +142,8 @@ describe("after any events in any order", () => {
     )
   })
 
-  it("an instance ID is requested only once", () => {
-    fc.assert(
+  it("an instance ID is requested only once", async () => {
+    await fc.assert(
       fc.property(randomSteps, (acted) => {
         const ids = runSteps(acted).events.flatMap(({ event }) =>
           event.type === "instance-requested" ? [event.instance] : [],
@@ -154,8 +154,8 @@ describe("after any events in any order", () => {
     )
   })
 
-  it("any event on any state is defined", () => {
-    fc.assert(
+  it("any event on any state is defined", async () => {
+    await fc.assert(
       fc.property(randomSteps, randomSteps, (one, other) => {
         const { events } = runSteps(one)
         const { state } = runSteps(other)

@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from "node:fs"
+import { fileURLToPath } from "node:url"
 
 /** This file is in src/lib of a checkout, or in dist/src/lib. */
 const root = ["../../", "../../../"]
@@ -19,3 +20,6 @@ export const version = commit === "" ? number : `${number}+${commit}`
 
 /** The version that agents and control planes report and compare. */
 export const program = `${version} on Node ${process.versions.node}`
+
+/** The index of this version's manual, whose pages messages cite as `docs/…`. */
+export const manualIndex = fileURLToPath(new URL("docs/README.md", root ?? import.meta.url))

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import type { Clock } from "../ports/clock.ts"
 import type { Append, AppendOutcome } from "../ports/journal.ts"
@@ -88,7 +88,7 @@ class Model {
 describe("several replicas with one journal", () => {
   it("it follows the contract, and its events are complete, ordered and chained", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(act, { minLength: 30, maxLength: 80 }), async (acts) => {
+      fc.property(fc.array(act, { minLength: 30, maxLength: 80 }), async (acts) => {
         const model = new Model()
         const clock: Clock = { now: () => 5, mono: () => model.mono, sleep: async () => {} }
         const store = await openStore({ path: ":memory:", clock })

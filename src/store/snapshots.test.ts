@@ -1,6 +1,6 @@
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { beforeEach, describe, expect, it } from "vitest"
 import { evolve } from "../core/evolve.ts"
 import type { Application } from "../core/state/application.ts"
@@ -42,7 +42,7 @@ const spelled = (value: unknown): string =>
 
 it("a snapshot and what follows it fold into the same state as all events, wherever it was taken", async () => {
   await fc.assert(
-    fc.asyncProperty(randomSteps, fc.nat(), async (acted, at) => {
+    fc.property(randomSteps, fc.nat(), async (acted, at) => {
       const store = await openStore({ path: ":memory:", clock, stateCodeHash: "one" })
       const events = await stored(store, "papi", runSteps(acted).events)
       await store.snapshots.keep([snapshotAt(events, 1 + (at % events.length))])

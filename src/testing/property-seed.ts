@@ -1,4 +1,4 @@
 // Makes property-based tests repeatable. Set IMMUNITY_TEST_SEED to try other inputs.
-import fc from "fast-check"
+import * as fc from "fast-check"
 
 fc.configureGlobal({ seed: Number(process.env.IMMUNITY_TEST_SEED ?? 1) })

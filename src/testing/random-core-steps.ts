@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { VerdictKind } from "../core/model/verdict.ts"
 import { CoreWorld, papiPolicy, verdict } from "./core-world.ts"
 

@@ -4,11 +4,12 @@ import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { kill } from "../../src/tools/demo/on-interruption.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
+import { installedPackage } from "../support/packed.ts"
 import { Emulator, type Site } from "./emulator/emulator.ts"
 import { awsEnvironment } from "./emulator/moto.ts"
 import { Shop } from "./shop.ts"
 
-/** The real program with `--compute aws`, on an emulator of its own. */
+/** The installed package with `--compute aws`, on an emulator of its own. */
 export class Installation {
   readonly dir: string
   readonly emulator: Emulator
@@ -27,6 +28,7 @@ export class Installation {
     const args = ["--compute", "aws", "--aws-regions", regions.join(), "--aws-poll", "1.5"]
     const plane = new ControlPlane({
       dir: join(dir, "server"),
+      program: join(await installedPackage(dir), "bin/immunity"),
       port,
       args,
       env: awsEnvironment(emulator.url),

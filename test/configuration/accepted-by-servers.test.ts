@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, it } from "vitest"
 import { readPolicy } from "../../src/config/read-policy.ts"
 import { agentMethods } from "../../src/protocol/agent.ts"
@@ -53,9 +53,9 @@ const file = fc.record(
 
 const [, [, readInstance]] = agentMethods.startInstance.parameters
 
-it("agents and routers accept every command that follows from a valid immunity.yaml", () => {
+it("agents and routers accept every command that follows from a valid immunity.yaml", async () => {
   let taken = 0
-  fc.assert(
+  await fc.assert(
     fc.property(file, ({ sticky, host, ...given }) => {
       const region = { name: "production", listen: 8101, sticky, host }
       const text = JSON.stringify({ version: 1, app: "papi", start: "node .", regions: [region], ...given })

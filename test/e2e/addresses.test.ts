@@ -1,5 +1,5 @@
 // From immunity.yaml through the core to the routes, across releases and rollbacks.
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { descriptions, fragmentWith } from "../../scripts/yaml-examples.ts"
 import { rollbackPlan } from "../../src/api/views/rollback-plan.ts"
@@ -55,8 +55,8 @@ const region = fc
   }))
 
 describe("a rollback", () => {
-  it("stops no address that served before it, and serves those of the older file again", () => {
-    fc.assert(
+  it("stops no address that served before it, and serves those of the older file again", async () => {
+    await fc.assert(
       fc.property(region, region, fc.constantFrom(0, 1), fc.boolean(), (older, newer, keep, isByNumber) => {
         const world = served(policyWith(older, { run: { keep } }))
         const first = addressesIn(world)

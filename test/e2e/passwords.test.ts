@@ -1,6 +1,6 @@
 // A region's password, from immunity.yaml through the core to the route, across releases and rollbacks.
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { rollbackPlan } from "../../src/api/views/rollback-plan.ts"
 import { readPolicy } from "../../src/config/read-policy.ts"
@@ -124,10 +124,10 @@ describe("a password that a commit brings", () => {
 })
 
 describe("a rollback", () => {
-  it("leaves no pool reachable without the password of either release", () => {
+  it("leaves no pool reachable without the password of either release", async () => {
     const key = fc.constantFrom(undefined, "A", "B")
     const history = fc.array(key, { minLength: 2, maxLength: 4 })
-    fc.assert(
+    await fc.assert(
       fc.property(history, fc.nat(), fc.integer({ min: 0, max: 3 }), (keys, index, keep) => {
         const world = site(keys[0], { run: { keep } })
         for (const [i, one] of keys.entries())

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process"
 import { existsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { stripVTControlCharacters } from "node:util"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { chromium } from "playwright-core"
 import { describe, expect, it, vi } from "vitest"
 import { parse } from "yaml"
@@ -97,7 +97,7 @@ const users = fc
   .map((parts) => parts.join(""))
 const holds = (check: (text: string) => void) => fc.assert(fc.property(users, check), { numRuns: 300 })
 /** For readers that are programs of their own, which read many texts at once. */
-const texts = fc.sample(users, { seed: 1, numRuns: 60 })
+const texts = await fc.sample(users, { seed: 1, numRuns: 60 })
 
 const folder = sharedFolder()
 const file = (name: string, text: string): string => {
@@ -262,8 +262,8 @@ describe("user-supplied text stays text", () => {
     },
   )
 
-  it("in a terminal, which it can neither steer nor hide lines from", () => {
-    holds((text) => {
+  it("in a terminal, which it can neither steer nor hide lines from", async () => {
+    await holds((text) => {
       const { app, rollout, timeline } = viewsWith(text)
       const output = printed(() => {
         printApp(app)
@@ -293,8 +293,8 @@ describe("user-supplied text stays text", () => {
     }
   })
 
-  it("in messages of chats, which find no mention, link or markup in it", () => {
-    holds((text) => {
+  it("in messages of chats, which find no mention, link or markup in it", async () => {
+    await holds((text) => {
       const notice = { to: "", id: "1", at: 0, app: "papi", type: "locked", text, data: {} }
       const message = slackMessage(notice, "/a/papi") as { text: string }
       const output = message.text.replace(/\n\/a\/papi$/, "")
@@ -311,8 +311,8 @@ describe("user-supplied text stays text", () => {
     })
   })
 
-  it("in Discord messages, where special characters are escaped", () => {
-    holds((text) => {
+  it("in Discord messages, where special characters are escaped", async () => {
+    await holds((text) => {
       const notice = { to: "", id: "1", at: 0, app: "papi", type: "locked", text, data: {} }
       const { content } = discordMessage(notice, "/a/papi") as { content: string }
       const output = content.replace(/\n<\/a\/papi>$/, "")
@@ -322,7 +322,7 @@ describe("user-supplied text stays text", () => {
   })
 
   it("in generated YAML", async () => {
-    holds((text) => {
+    await holds((text) => {
       const described = {
         app: text,
         start: text,
@@ -364,8 +364,8 @@ describe("user-supplied text stays text", () => {
     expect(parse(yaml ?? "")).not.toHaveProperty("version")
   })
 
-  it("in units for systemd", () => {
-    holds((text) => {
+  it("in units for systemd", async () => {
+    await holds((text) => {
       const dir = join("/data", text)
       const units = unitsFor({
         program: "/bin/immunity",

@@ -1,5 +1,5 @@
 // From generated versions of immunity.yaml through the core to the records that instances see, and to the routes.
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import {
   changedKeys,
@@ -34,8 +34,8 @@ const commit = fc.record({
 })
 
 describe("generated commits", () => {
-  it("keep every record and every password, or are halted and name the loss", () => {
-    fc.assert(
+  it("keep every record and every password, or are halted and name the loss", async () => {
+    await fc.assert(
       fc.property(
         editsOf(edits, 0, 5),
         fc.array(commit, { minLength: 1, maxLength: 3 }),
@@ -78,9 +78,9 @@ describe("generated commits", () => {
     expect(returned.length).toBeGreaterThan(0.85 * changed.length)
   })
 
-  it("lose nothing if they rename one thing, and the operator follows the advice", () => {
+  it("lose nothing if they rename one thing, and the operator follows the advice", async () => {
     const { renameFolder, renameService, renameRegion } = edits
-    fc.assert(
+    await fc.assert(
       fc.property(fc.noBias(editsOf({ renameFolder, renameService, renameRegion }, 1, 1)), (rename) => {
         const file = edited(usualFile, rename)
         const story = new Story(usualFile)
@@ -107,8 +107,8 @@ describe("generated commits", () => {
     }
   })
 
-  it("are not halted if they only add, reorder or resize", () => {
-    fc.assert(
+  it("are not halted if they only add, reorder or resize", async () => {
+    await fc.assert(
       fc.property(editsOf(edits, 0, 5), editsOf(harmlessEdits, 1, 4), (first, harmless) => {
         const file = edited(usualFile, first)
         const story = new Story(file)
@@ -121,10 +121,10 @@ describe("generated commits", () => {
     )
   })
 
-  it("are not halted for a folder that is empty", () => {
+  it("are not halted for a folder that is empty", async () => {
     const { renameFolder, removeFolder, toggleFolder, toggleVolume, moveVolume, addFile } = edits
     const ofFolders = { renameFolder, removeFolder, toggleFolder, toggleVolume, moveVolume, addFile }
-    fc.assert(
+    await fc.assert(
       fc.property(editsOf(ofFolders, 0, 3), editsOf(ofFolders, 1, 3), (first, second) => {
         const file = edited(usualFile, first)
         const story = new Story(file)

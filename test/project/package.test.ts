@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from "vitest"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 
 const read = (...path: string[]) => readFileSync(join(...path), "utf8")
-const { dependencies, devDependencies } = JSON.parse(read("package.json"))
+const { dependencies, devDependencies, files } = JSON.parse(read("package.json"))
 
 it("the built program imports no development dependency", () => {
   const imported = globSync("dist/{src,web}/**/*.js").flatMap((file) =>
@@ -15,30 +15,30 @@ it("the built program imports no development dependency", () => {
   expect(imported.filter((name) => name in devDependencies)).toEqual([])
 })
 
-it("images contain each runtime library with its licence and an SBOM entry", () => {
+it("lists each library, bundled or not, with its licence and an SBOM entry", () => {
+  const { components } = JSON.parse(read("sbom.cdx.json"))
+  const bundled = Object.entries(devDependencies).filter(([name]) =>
+    /^(@aws-sdk|@kubernetes|typebox)/.test(name),
+  )
+  for (const [name, version] of [...Object.entries(dependencies), ...bundled]) {
+    expect(components).toContainEqual(expect.objectContaining({ name, version }))
+    expect(read("THIRD-PARTY-NOTICES.txt")).toContain(`== ${name} ${version} (`)
+  }
+  expect(read("THIRD-PARTY-NOTICES.txt")).toMatch(/== @smithy\/core .* ==\s+Apache License/)
+  expect(components).not.toContainEqual(expect.objectContaining({ name: "vitest" }))
+})
+
+it("images contain the package, its libraries and an SBOM that includes Node", () => {
   const dir = temporaryFolder("immunity-libraries")
   onTestFinished(() => removeFolder(dir))
-  execFileSync(process.execPath, ["scripts/image/libraries.ts", dir])
-  const { components } = JSON.parse(read(dir, "sbom.cdx.json"))
-  for (const [name, version] of Object.entries(dependencies)) {
-    expect(components).toContainEqual(expect.objectContaining({ name, version }))
-    expect(read(dir, "THIRD-PARTY-NOTICES.txt")).toContain(`== ${name} ${version} (`)
+  execFileSync(process.execPath, ["scripts/image/copy-package.ts", dir])
+  for (const name of Object.keys(dependencies))
     expect(existsSync(join(dir, "node_modules", name, "package.json"))).toBe(true)
-  }
   expect(existsSync(join(dir, "node_modules/vitest"))).toBe(false)
+  expect(JSON.parse(read(dir, "sbom.cdx.json")).components[0].name).toBe("node")
+  expect(files.filter((path: string) => !read(".dockerignore").includes(`!${path}\n`))).toEqual([])
 })
 
 it("the static server, which is copied into artifacts, includes the licences of its libraries", () => {
   expect(read("dist/src/agent/static-site/server.bundle.mjs")).toContain(`== send ${dependencies.send} (MIT)`)
-})
-
-it("the bundled table of commands includes the licence of TypeBox", () => {
-  expect(read("dist/src/cli/remote/command-table.js")).toContain(`== typebox ${dependencies.typebox} (MIT)`)
-})
-
-it("the built program loads TypeBox from a bundle that includes its licence", () => {
-  expect(globSync("dist/{src,web}/**/*.js").filter((file) => read(file).includes('from "typebox'))).toEqual(
-    [],
-  )
-  expect(read("dist/src/typebox/value.js")).toContain(`== typebox ${dependencies.typebox} (MIT)`)
 })

@@ -49,3 +49,7 @@ it("programs other than Node, git and the base system are not on the PATH", () =
   expect(programs).toEqual(expect.arrayContaining(["node", "git"]))
   expect(programs).not.toContain("npm")
 })
+
+it("awaits every property, which would otherwise pass whatever it finds", () => {
+  expect(files.filter((file) => /^\s*fc\.assert\(/m.test(read(file)))).toEqual([])
+})

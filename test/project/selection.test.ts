@@ -1,5 +1,5 @@
 import { globSync } from "node:fs"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { readDurations, secondsOfFile } from "../../scripts/jobs/durations.ts"
 import { allJobs } from "../../scripts/jobs/jobs.ts"
@@ -53,14 +53,14 @@ describe("the jobs of this checkout", () => {
 describe("the selection", () => {
   const fixed = job("npm test", 1_200, { inCi: "always", workers: 4 })
 
-  it("keeps the budget and reaches every job, however many there are", () => {
+  it("keeps the budget and reaches every job, however many there are", async () => {
     const shape = fc.record({
       seconds: fc.integer({ min: 0, max: 1_200 }),
       workers: fc.integer({ min: 1, max: 4 }),
       usesBrowser: fc.boolean(),
       addsInterfaces: fc.boolean(),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(shape, { maxLength: 120, size: "max" }), fc.nat(), (shapes, first) => {
         const jobs = [
           fixed,

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
 import type { Policy } from "../model/policy.ts"
@@ -112,7 +112,7 @@ describe("an adaptive ramp", () => {
     expect(allowedShare({ harm }, seen("ok", 0.0001, 10))).toBe(0.5)
   })
 
-  it("never starts a step whose weight exceeds h/(R·U), whatever the judge says in whatever order", () => {
+  it("never starts a step whose weight exceeds h/(R·U), whatever the judge says in whatever order", async () => {
     const evaluation = fc.record({
       kind: fc.constantFrom<VerdictKind>("ok", "unsure", "ok", "unsure", "nodata"),
       upTo: fc.constantFrom(1, 0.5, 0.2, 0.1, 0.05, 0.02, 0.01, 0.005, 0.001),
@@ -120,7 +120,7 @@ describe("an adaptive ramp", () => {
       observed: fc.integer({ min: 0, max: 400_000 }),
     })
     let climbed = 0
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(evaluation, { minLength: 1, maxLength: 12 }), (evaluations) => {
         const world = climbing()
         for (const { kind, upTo, perMinute, observed } of evaluations) {

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { type Action, actionsByCaution, type Rule } from "../model/policy.ts"
 import { decideAction, type Situation } from "./decide-action.ts"
@@ -34,8 +34,8 @@ const caution = (rules: readonly Rule[], situation: Situation, fallback: Action 
   actionsByCaution.indexOf(decideAction({ fallback, rules }, situation).action)
 
 describe("the decision table", () => {
-  it("never becomes less cautious when a row is added", () => {
-    fc.assert(
+  it("never becomes less cautious when a row is added", async () => {
+    await fc.assert(
       fc.property(
         fc.array(rule, { maxLength: 5 }),
         rule,
@@ -50,16 +50,16 @@ describe("the decision table", () => {
     )
   })
 
-  it("never depends on the order of its rows", () => {
-    fc.assert(
+  it("never depends on the order of its rows", async () => {
+    await fc.assert(
       fc.property(fc.array(rule, { maxLength: 5 }), situation, (rules, situation) => {
         expect(caution(rules.toReversed(), situation, "hold")).toBe(caution(rules, situation, "hold"))
       }),
     )
   })
 
-  it("by default advances only if every metric is ok, and rolls back only on a regression or failure", () => {
-    fc.assert(
+  it("by default advances only if every metric is ok, and rolls back only on a regression or failure", async () => {
+    await fc.assert(
       fc.property(situation, (situation) => {
         const { action } = decideAction(defaultTable, situation)
         const worse = situation.metrics.some((one) => one.kind === "worse")

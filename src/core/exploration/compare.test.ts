@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { compareRuns } from "./compare.ts"
 import { mask } from "./mask.ts"
@@ -133,12 +133,12 @@ describe("a saved value that another field no longer holds", () => {
       expect(failures(suggested("off"), suggested("on"))).toEqual([])
     })
 
-    it("is never lost between two equal runs", () => {
+    it("is never lost between two equal runs", async () => {
       const boxes = fc.array(
         fc.tuple(fc.constantFrom("Ana", "Ben"), fc.constantFrom("on", "off")).map((one) => box(...one)),
         { maxLength: 4 },
       )
-      fc.assert(
+      await fc.assert(
         fc.property(boxes, boxes, (values, fields) => {
           expect(failures(run(values, fields), structuredClone(run(values, fields)))).toEqual([])
         }),

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import type { BettingRules } from "./bets.ts"
 import { bettingRules, openBets, settle } from "./bets.ts"
@@ -119,8 +119,8 @@ const margins: fc.Arbitrary<Margin> = fc.record({
 const more = fc.double({ min: 1.01, max: 100, noNaN: true })
 
 describe("no test expects to win while its null hypothesis holds, by enumeration of every outcome", () => {
-  it("risk ratio, at any baseline, margin and traffic", () => {
-    fc.assert(
+  it("risk ratio, at any baseline, margin and traffic", async () => {
+    await fc.assert(
       fc.property(size, size, share, share, margins, more, (n1, n0, p0, x, margin, rho) => {
         const p1 = x * Math.min(1, margin.r * p0 + margin.d)
         expect(expectation(n1, n0, p1, p0, (t) => riskRatioLogE(t, margin, rho))).toBeLessThanOrEqual(fairBy)
@@ -129,8 +129,8 @@ describe("no test expects to win while its null hypothesis holds, by enumeration
     )
   })
 
-  it("risk ratio for promotion: the canary is at least as bad as the margin", () => {
-    fc.assert(
+  it("risk ratio for promotion: the canary is at least as bad as the margin", async () => {
+    await fc.assert(
       fc.property(size, size, share, share, margins, more, (n1, n0, p0, x, margin, rho) => {
         const bound = margin.r * p0 + margin.d
         fc.pre(bound <= 1)
@@ -143,8 +143,8 @@ describe("no test expects to win while its null hypothesis holds, by enumeration
     )
   })
 
-  it("exact Bernoulli, both ways, at any guess", () => {
-    fc.assert(
+  it("exact Bernoulli, both ways, at any guess", async () => {
+    await fc.assert(
       fc.property(size, size, share, share, margins, open, more, (n1, n0, p0, x, margin, guess, psi) => {
         const bound = margin.r * p0 + margin.d
         const p1 = x * Math.min(1, bound)
@@ -161,8 +161,8 @@ describe("no test expects to win while its null hypothesis holds, by enumeration
     )
   })
 
-  it("an absolute share, both ways", () => {
-    fc.assert(
+  it("an absolute share, both ways", async () => {
+    await fc.assert(
       fc.property(size, open, share, more, (n, limit, x, psi) => {
         const e = (p: number, factor: number) =>
           pmf(n, p).reduce(
@@ -176,8 +176,8 @@ describe("no test expects to win while its null hypothesis holds, by enumeration
     )
   })
 
-  it("an absolute rate of events, both ways", () => {
-    fc.assert(
+  it("an absolute rate of events, both ways", async () => {
+    await fc.assert(
       fc.property(
         fc.double({ min: 0.1, max: 5, noNaN: true }),
         share,
@@ -200,10 +200,10 @@ describe("no test expects to win while its null hypothesis holds, by enumeration
     )
   })
 
-  it("the money that is laid anew, the cap and the ceiling create none", () => {
+  it("the money that is laid anew, the cap and the ceiling create none", async () => {
     const rules = bettingRules([1, 2, 1])
     const guesses = [1.5, 3, 10]
-    fc.assert(
+    await fc.assert(
       fc.property(
         size,
         size,

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import type { Measurement, Observation } from "../model/measurement.ts"
 import type { MetricPolicy } from "../model/policy.ts"
@@ -34,8 +34,8 @@ describe("the evidence is a fold", () => {
     .map((rows) => rows.map(([metric, canary, baseline], i) => second(i, metric, canary, baseline)))
   const options = fc.record({ solo: fc.boolean(), minSamples: fc.nat(100) })
 
-  it("the same measurements give bit-identical verdicts, also through JSON in the middle", () => {
-    fc.assert(
+  it("the same measurements give bit-identical verdicts, also through JSON in the middle", async () => {
+    await fc.assert(
       fc.property(stream, options, (measurements, given) => {
         const once = measurements.reduce(observe, startJudge(metrics, given))
         const again = measurements.reduce(observe, startJudge(metrics, given))
@@ -51,8 +51,8 @@ describe("the evidence is a fold", () => {
     )
   })
 
-  it("every number of a verdict is finite, and a metric that was never measured is neither ok nor worse", () => {
-    fc.assert(
+  it("every number of a verdict is finite, and a metric that was never measured is neither ok nor worse", async () => {
+    await fc.assert(
       fc.property(stream, options, (measurements, given) => {
         const state = measurements.reduce(observe, startJudge(metrics, given))
         for (const verdict of verdicts(state)) {

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import type { Histogram } from "../model/measurement.ts"
 import { addPacked, capacityOf, countAt, noCounts, pack, placesOf, sumFrom, unpack } from "./packed-counts.ts"
@@ -16,16 +16,16 @@ const counts = fc.oneof(
 const written = (row: readonly number[]) => row.slice(0, row.findLastIndex((one) => one > 0) + 1)
 
 describe("packed counts", () => {
-  it("round-trip integers and fractions of any size", () => {
-    fc.assert(
+  it("round-trip integers and fractions of any size", async () => {
+    await fc.assert(
       fc.property(counts, (row) => {
         expect(written(unpack(pack(row)))).toEqual(written(row))
       }),
     )
   })
 
-  it("return the same counts and suffix sums as a plain array", () => {
-    fc.assert(
+  it("return the same counts and suffix sums as a plain array", async () => {
+    await fc.assert(
       fc.property(counts, fc.integer({ min: -3, max: 50 }), (row, place) => {
         const packed = pack(row)
         expect(countAt(packed, place)).toBe(row[place] ?? 0)
@@ -38,8 +38,8 @@ describe("packed counts", () => {
     )
   })
 
-  it("store additions, or report an overflow", () => {
-    fc.assert(
+  it("store additions, or report an overflow", async () => {
+    await fc.assert(
       fc.property(counts, fc.uniqueArray(fc.nat(39), { maxLength: 20 }), fc.array(count), (row, at, by) => {
         const packed = pack(row)
         const added: Histogram = at.sort((a, b) => a - b).map((place, i) => [place + 7, by[i] ?? 1])
@@ -80,8 +80,8 @@ describe("packed counts", () => {
     expect(addPacked(noCounts, 0, [[0, 1]])).toBeUndefined()
   })
 
-  it("find the same rank as a plain array", () => {
-    fc.assert(
+  it("find the same rank as a plain array", async () => {
+    await fc.assert(
       fc.property(
         counts,
         fc.array(fc.double({ min: 0, max: 1.1, noNaN: true }), { maxLength: 6 }),

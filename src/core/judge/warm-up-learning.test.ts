@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { bettingRules } from "./bets.ts"
 import type { WarmUpEvidence } from "./warm-up-evidence.ts"
@@ -57,16 +57,16 @@ const taughtBy = (each: readonly (readonly number[])[]): Charge[] =>
   }))
 
 describe("lessons of a warm-up", () => {
-  it("never counts as evidence on its own", () => {
-    fc.assert(
+  it("never counts as evidence on its own", async () => {
+    await fc.assert(
       fc.property(lessons, (each) => {
         expect(together(taughtBy(each))).toBeCloseTo(0, 9)
       }),
     )
   })
 
-  it("has no expected gain over all possible outcomes", () => {
-    fc.assert(
+  it("has no expected gain over all possible outcomes", async () => {
+    await fc.assert(
       fc.property(lessons, fair, fair, (each, first, second) => {
         const start = taughtBy(each)
         let mean = 0

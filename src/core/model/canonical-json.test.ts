@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { canonicalJson } from "./canonical-json.ts"
 
@@ -13,8 +13,8 @@ const shuffled = (value: unknown): unknown => {
 }
 
 describe("canonical JSON", () => {
-  it("serializes losslessly, regardless of key order", () => {
-    fc.assert(
+  it("serializes losslessly, regardless of key order", async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = canonicalJson(value)
         expect(canonicalJson(shuffled(value))).toBe(text)

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { isAccepted, isBlanket, pathProblem } from "./accepted.ts"
 import { jsonTraits } from "./json-traits.ts"
@@ -46,7 +46,7 @@ describe("the traits of JSON", () => {
     expect(JSON.stringify(jsonTraits(document))).not.toMatch(/ana|4711/i)
   })
 
-  it("never contain a value", () => {
+  it("never contain a value", async () => {
     const keys = fc.constantFrom("note", "status", "error", "ok", "items")
     const { value } = fc.letrec((tie) => ({
       value: fc.oneof(
@@ -55,7 +55,9 @@ describe("the traits of JSON", () => {
         fc.dictionary(keys, tie("value"), { maxKeys: 2 }),
       ),
     }))
-    fc.assert(fc.property(value, (document) => !JSON.stringify(jsonTraits(document)).includes("s3cret")))
+    await fc.assert(
+      fc.property(value, (document) => !JSON.stringify(jsonTraits(document)).includes("s3cret")),
+    )
   })
 
   it("are bounded, and a limit never makes a field look absent", () => {

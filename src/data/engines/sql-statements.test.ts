@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, it } from "vitest"
 import { testFolder } from "../../testing/folders.ts"
 import { editFile } from "./dump-file.ts"
@@ -45,7 +45,7 @@ it.each([
 ] as const)("counts the rows of an INSERT of %s, whatever they contain", async (dialect, literal) => {
   const file = join(testFolder(), "dump")
   await fc.assert(
-    fc.asyncProperty(values, fc.constantFrom("", " (a, b)"), async (texts, columns) => {
+    fc.property(values, fc.constantFrom("", " (a, b)"), async (texts, columns) => {
       const insert = `INSERT INTO t${columns} VALUES ${texts.map((text) => `(1, ${literal(text)})`).join(",\n")}`
       const [first, ...rest] = await scan(`-- it's\n${insert};\nSELECT 1;\n`, dialect, file)
       expect(first).toMatchObject({ start: 8, end: 8 + insert.length, rows: texts.length })

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { conclude } from "../../core/external/conclude.ts"
 import { type Chance, chanceFrom, logNormal } from "../../core/judge/fixtures.ts"
@@ -119,7 +119,7 @@ describe("wide buckets", () => {
 
   it("never pass a p95 whose whole bucket is beyond the tolerance, and fail it given enough requests", async () => {
     await fc.assert(
-      fc.asyncProperty(regressions, async ({ bounds, seed, usual, regressed }) => {
+      fc.property(regressions, async ({ bounds, seed, usual, regressed }) => {
         expect((await analyze(...sides(regressed, usual, bounds, 3), { seed })).outcome).not.toBe("pass")
         expect((await analyze(...sides(regressed, usual, bounds, 40), { seed })).outcome).toBe("fail")
       }),
@@ -129,7 +129,7 @@ describe("wide buckets", () => {
 
   it("pass nearly every equal canary, and fail none", async () => {
     const outcomes: string[] = []
-    for (const { bounds, median, spread, seed } of fc.sample(services, { seed: 2, numRuns: 100 })) {
+    for (const { bounds, median, spread, seed } of await fc.sample(services, { seed: 2, numRuns: 100 })) {
       // One request in a hundred is slow, so the p99 jumps between distant buckets by chance.
       const usual = withTail((chance) => logNormal(chance, median, spread), 0.01, 40 * median)
       outcomes.push((await analyze(...sides(usual, usual, bounds), { seed })).outcome)

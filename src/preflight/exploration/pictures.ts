@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import pixelmatch from "pixelmatch"
-import { PNG } from "pngjs"
+import { type PNGWithMetadata as Picture, PNG } from "pngjs"
 import { readOutput } from "../../browser/run-browser.ts"
 import type { PictureComparison } from "../../core/exploration/appearance.ts"
 import { gapBetween, type Rect } from "../../core/exploration/screen.ts"
@@ -19,7 +19,7 @@ export async function readPicture(folders: readonly string[], name = ""): Promis
   return path ? readOutput(path, maxBytes).catch(() => undefined) : undefined
 }
 
-function decode(file: Buffer | undefined): PNG | undefined {
+function decode(file: Buffer | undefined): Picture | undefined {
   try {
     // The header has the width, the height and the interlacing, with which the library would inflate without a limit.
     const isPlain = file && file.readUInt32BE(16) * file.readUInt32BE(20) <= maxPixels && file[28] === 0
@@ -34,7 +34,7 @@ export async function changedAreas(
   folders: readonly string[],
   { pictures, within, ignored }: Omit<PictureComparison, "key">,
 ): Promise<readonly Rect[]> {
-  const decoded = new Map<string | undefined, PNG | undefined>()
+  const decoded = new Map<string | undefined, Picture | undefined>()
   for (const name of new Set(pictures.flat())) decoded.set(name, decode(await readPicture(folders, name)))
   const cellsBetween = (one: string | undefined, other: string | undefined): readonly Rect[] => {
     const [a, b] = [decoded.get(one), decoded.get(other)]
@@ -51,10 +51,10 @@ export async function changedAreas(
   return merged(cells).filter((area) => !varying.some((other) => touches(area, other, cellSize)))
 }
 
-function changedCells(a: PNG, b: PNG): readonly Rect[] {
+function changedCells(a: Picture, b: Picture): readonly Rect[] {
   const [width, height] = [a.width, Math.min(a.height, b.height)]
   const changed = new Uint8Array(width * height * 4)
-  const pixelsOf = ({ data }: PNG): Uint8Array => data.subarray(0, changed.length)
+  const pixelsOf = ({ data }: Picture): Uint8Array => data.subarray(0, changed.length)
   if (pixelmatch(pixelsOf(a), pixelsOf(b), changed, width, height, { threshold, diffMask: true }) === 0)
     return []
   const columns = Math.ceil(width / cellSize)

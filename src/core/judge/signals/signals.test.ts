@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { signalsFrom } from "../../model/signal-table.ts"
 import type { Counts, ResourceSample, SignalData } from "../../model/signals.ts"
@@ -113,7 +113,7 @@ describe("the false-alarm budget", () => {
     ).toBeLessThan(0.005)
   })
 
-  it("rests on evidence whose expected value is at most 1 within the margin", () => {
+  it("rests on evidence whose expected value is at most 1 within the margin", async () => {
     const binomial = (n: number, k: number, p: number): number =>
       k === 0 ? (1 - p) ** n : (binomial(n, k - 1, p) * (n - k + 1) * p) / (k * (1 - p))
     const size = fc.integer({ min: 1, max: 25 })
@@ -126,7 +126,7 @@ describe("the false-alarm budget", () => {
         }
       expect(mean).toBeLessThanOrEqual(1)
     })
-    fc.assert(property, { seed: 1, numRuns: 50 })
+    await fc.assert(property, { seed: 1, numRuns: 50 })
   })
 })
 

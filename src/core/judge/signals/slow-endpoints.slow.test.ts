@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { httpMetrics } from "../../model/http-metrics.ts"
 import type { Counts } from "../../model/signals.ts"
@@ -61,20 +61,20 @@ const distributions = {
 }
 
 describe.each(Object.entries(distributions))("an endpoint with %s latency", (_, distribution) => {
-  it("never lets a window end early once 30 of its requests were three times as slow", () => {
+  it("never lets a window end early once 30 of its requests were three times as slow", async () => {
     const property = fc.property(distribution, seeds, (usual, seed) => {
       expect(judgements(times(3, usual), usual, 36, seed).slice(29).filter(mayEndEarly)).toEqual([])
     })
-    fc.assert(property, { seed: 1, numRuns: 150 })
+    await fc.assert(property, { seed: 1, numRuns: 150 })
   })
 
-  it("is never proven slower if it is unchanged, and lets the window end after enough requests", () => {
+  it("is never proven slower if it is unchanged, and lets the window end after enough requests", async () => {
     const property = fc.property(distribution, seeds, (usual, seed) => {
       const all = judgements(usual, usual, 300, seed)
       expect(all.flatMap(({ verdicts }) => verdicts).filter(({ kind }) => kind === "worse")).toEqual([])
       expect(all.slice(30).some(mayEndEarly)).toBe(true)
     })
-    fc.assert(property, { seed: 1, numRuns: 10 })
+    await fc.assert(property, { seed: 1, numRuns: 10 })
   })
 })
 

@@ -1,14 +1,18 @@
-// Copies the runtime libraries with their licence notices and an SBOM: node scripts/image/libraries.ts FOLDER
-// It runs inside the image build, where neither npm nor a network can be assumed.
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+// The libraries that the package ships, with their licence notices and their SBOM.
+import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 
-type Manifest = { readonly name: string; readonly version: string; readonly license?: string }
+type Manifest = {
+  readonly name: string
+  readonly version: string
+  readonly license?: string
+  readonly dependencies?: Readonly<Record<string, string>>
+}
 type Lockfile = { readonly packages: Readonly<Record<string, { readonly dev?: boolean }>> }
 
-const root = resolve(import.meta.dirname, "../..")
+const root = resolve(import.meta.dirname, "..")
 const read = (...path: readonly string[]): string => readFileSync(resolve(root, ...path), "utf8")
-const manifestOf = (folder: string): Manifest => JSON.parse(read(folder, "package.json"))
+export const manifestOf = (folder: string): Manifest => JSON.parse(read(folder, "package.json"))
 
 /** The installed folders of all direct and transitive dependencies, relative to the checkout. */
 export function runtimeLibraries(): readonly string[] {
@@ -17,6 +21,11 @@ export function runtimeLibraries(): readonly string[] {
     (path) => path !== "" && !packages[path]?.dev && existsSync(join(root, path)),
   )
 }
+
+/** The folders of the libraries to which these files belong. */
+export const librariesOf = (files: readonly string[]): readonly string[] => [
+  ...new Set(files.flatMap((file) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [])),
+]
 
 export function licenceNotice(folder: string): string {
   const { name, version, license = "no licence declared" } = manifestOf(folder)
@@ -32,26 +41,14 @@ function component(folder: string): { readonly purl: string } & Readonly<Record<
   return { type: "library", name, version, purl, licenses: license ? [{ expression: license }] : [] }
 }
 
-function sbom(folders: readonly string[]): object {
+/** In the format CycloneDX. It lets scanners see the libraries that are bundled, and so have no folder. */
+export function sbom(folders: readonly string[]): object {
   const unique = new Map(folders.map(component).map((one) => [one.purl, one]))
   return {
     bomFormat: "CycloneDX",
     specVersion: "1.5",
     version: 1,
     metadata: { component: { ...component("."), type: "application" } },
-    components: [{ type: "platform", name: "node", version: process.versions.node }, ...unique.values()],
+    components: [...unique.values()],
   }
-}
-
-if (import.meta.main) {
-  const target = process.argv[2]
-  const folders = runtimeLibraries()
-  if (!target) throw new Error("Specify the target folder: node scripts/image/libraries.ts FOLDER")
-  if (folders.length === 0) throw new Error("No libraries are installed. Run npm run setup first.")
-  // Type declarations and source maps are almost half of the libraries' size, and Node never loads them.
-  const filter = (path: string): boolean => !/\.(d\.[cm]?ts|[cm]?[jt]s\.map)$/.test(path)
-  for (const folder of folders)
-    cpSync(join(root, folder), join(target, folder), { recursive: true, verbatimSymlinks: true, filter })
-  writeFileSync(join(target, "THIRD-PARTY-NOTICES.txt"), folders.map(licenceNotice).join("\n\n"))
-  writeFileSync(join(target, "sbom.cdx.json"), JSON.stringify(sbom(folders), undefined, 2))
 }

@@ -1,6 +1,7 @@
 /**
  * Compares the built-in router with HAProxy, nginx, Caddy and a bare Node proxy: node bench/router/main.ts
  * [--rounds 5] [--seconds 1] [--connections 64] [--workloads get,post] [--proxies immunity,haproxy] [--json]
+ * [--other PROGRAM], which adds the `bin/immunity` of another version to the same rounds
  */
 import { rm } from "node:fs/promises"
 import { parseArgs } from "node:util"
@@ -18,6 +19,7 @@ const { values } = parseArgs({
     connections: { type: "string", default: "64" },
     workloads: { type: "string", default: workloads.join() },
     proxies: { type: "string", default: proxyNames.filter((name) => name !== "immunity-mirroring").join() },
+    other: { type: "string" },
     json: { type: "boolean", default: false },
   },
 })
@@ -71,7 +73,7 @@ async function compare(contestants: readonly Contestant[], workload: Workload) {
 
 await install(console.error)
 const dir = temporaryFolder("bench-router")
-const testbed = new Testbed(dir)
+const testbed = new Testbed(dir, values.other)
 try {
   const start = await testbed.open()
   const started = new Map<boolean, Contestant[]>()

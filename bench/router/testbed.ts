@@ -10,7 +10,10 @@ import { freePort } from "../../conformance/support/program.ts"
 import { backend, caddyfile, haproxyConfig, nginxConfig, type Pools } from "./competitors.ts"
 import { isInstalled } from "./install.ts"
 
-/** `immunity` is in the middle of a rollout with sticky clients; `immunity-steady` has one release. */
+/**
+ * `immunity` is in the middle of a rollout with sticky clients, and so is `immunity-other`, which is another version.
+ * `immunity-steady` has one release.
+ */
 export const proxyNames = [
   "immunity",
   "haproxy",
@@ -20,6 +23,7 @@ export const proxyNames = [
   "nginx",
   "caddy",
   "immunity-mirroring",
+  "immunity-other",
 ] as const
 export type ProxyName = (typeof proxyNames)[number]
 
@@ -33,10 +37,12 @@ const immunity = fileURLToPath(new URL("../../bin/immunity", import.meta.url))
 /** The backends and all contestants, each in one process with one thread for traffic. */
 export class Testbed {
   readonly #dir: string
+  readonly #otherProgram: string | undefined
   readonly #children: ChildProcess[] = []
 
-  constructor(dir: string) {
+  constructor(dir: string, otherProgram?: string) {
     this.#dir = dir
+    this.#otherProgram = otherProgram
   }
 
   /** Starts the backends. The result starts a proxy, and resolves with undefined if that is not installed. */
@@ -45,6 +51,7 @@ export class Testbed {
     const pools = await this.#backends()
     return async (name, isSecure) => {
       if (name === "caddy" && !(await isInstalled(name))) return undefined
+      if (name === "immunity-other" && this.#otherProgram === undefined) return undefined
       const port = await freePort()
       const pid = await this.#proxy(name, port, pools, isSecure ? pem : undefined)
       const url = `${isSecure ? "https" : "http"}://127.0.0.1:${port}/`
@@ -61,6 +68,8 @@ export class Testbed {
     switch (name) {
       case "immunity":
         return this.#spawn(immunity, embedded)
+      case "immunity-other":
+        return this.#spawn(this.#otherProgram ?? immunity, embedded)
       case "immunity-steady":
         return this.#spawn(
           immunity,

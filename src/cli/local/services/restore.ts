@@ -45,6 +45,9 @@ async function returnToBackup(
   await consent(options, `return ${subject} to the backup ${name}`, [
     `the application loses every write to ${spec.name} since ${formatMinute(at)} (the last ${formatDuration(Date.now() - at)})`,
     ...(server === settings.server ? [] : [`CAREFUL: another server, ${server}, took this backup`]),
+    ...(saved.kind === "dump"
+      ? ["IDs that were issued since then may be issued again, so end all sessions afterwards"]
+      : []),
     "data folders and other services are not changed, so they may keep files whose rows are gone",
     saved.kind === "dump"
       ? `new storage for ${describeService(spec.definition)} is built first, and nothing changes if that fails`

@@ -12,7 +12,9 @@ import { callEngine, open } from "../src/providers/containers/wire.ts"
 import { startEngine } from "../src/tools/containers/own-engine.ts"
 import { removeFolder, temporaryFolder } from "../src/tools/demo/leftovers.ts"
 import { fetchedPrograms } from "../test/support/fetched.ts"
+import { readTree } from "./jobs/history.ts"
 import { allJobs } from "./jobs/jobs.ts"
+import { carriedOver, readRecord } from "./jobs/record.ts"
 import { readResults, resultsFolderOf, unproven } from "./jobs/results.ts"
 
 const [number = "", commit] = version.split("+")
@@ -48,7 +50,8 @@ async function release(): Promise<void> {
 
 function requireCompleteRun(head: string): void {
   const results = readResults(options.results ?? resultsFolderOf(head))
-  const missing = unproven(allJobs(), results, head)
+  const jobs = allJobs()
+  const missing = unproven(jobs, [...results, ...carriedOver(readRecord(), jobs, readTree(head))], head)
   if (missing.length > 0)
     throw new Error(
       `${missing.length} test jobs have not passed on this commit, such as "${missing[0]?.name}"; run npm run suite -- all`,

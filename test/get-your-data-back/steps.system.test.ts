@@ -159,7 +159,7 @@ async function failedDatabase({ cluster, dir, engine, follow, order, orders, run
   await expect.poll(async () => (await cluster.app()).word, { timeout }).toBe("Service down")
 
   expect(await follow("A failed database", 1)).toMatch(/Service down.*database files are incompatible/s)
-  expect(await follow("A failed database", 2, 3)).toContain("Service down")
+  expect(await follow("A failed database", 2, 3)).toMatch(/Service down.*get-your-data-back\.md/s)
   expect(await follow("Return the database to a backup", 2, 3)).toMatch(/is live in production.*sliced/s)
   expect(await orders()).toEqual(saved)
 }
@@ -189,7 +189,9 @@ async function lostServer({
   await discard(dir)
 
   chooseBackup(await follow("Recover from a backup of your choice", 1), "newest")
-  expect(await follow("Recover from a backup of your choice", 2)).toContain("immunity service install")
+  expect(await follow("Recover from a backup of your choice", 2)).toMatch(
+    /end all sessions.*immunity service install/s,
+  )
   cluster.serve()
   await expect.poll(async () => [await orders(), await receipts()], { timeout }).toEqual(saved)
   await cluster.quiet()

@@ -35,7 +35,7 @@ function servicesDown({ app, conditions }: Situation, isProduction: boolean): re
       })
     return withReminder({
       sentence: `The service ${name} in ${region} ${state}.`,
-      action: `Check its log: immunity logs ${serviceId(identifierOf(app), service)}. The agent starts it whenever it has exited; if it hangs, restart it with: ${commandsFor(app, service)("apply")}`,
+      action: `Check its log: immunity logs ${serviceId(identifierOf(app), service)}. The agent starts it whenever it has exited. If its files are damaged, follow docs/operate/get-your-data-back.md. If it hangs, restart it with: ${commandsFor(app, service)("apply")}`,
     })
   })
 }

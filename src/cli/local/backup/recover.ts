@@ -176,6 +176,10 @@ function printResult({ apps, manifest, parts, gaps }: Rebuilt): void {
         .join(", ")
   line(`Restored ${restored} as of ${new Date(manifest.at).toISOString()}.`)
   for (const part of parts) line(`  ${part.app}: ${describePart(part)}`, part.seen ? "none" : "wait")
+  if (parts.length > 0)
+    line(
+      "IDs that were issued since then may be issued again, so end all sessions of your applications' users.",
+    )
   if (missing.length > 0) {
     line(`These parts are missing:\n${describeGaps(missing)}`, "bad")
     process.exitCode = exit.broken

@@ -35,7 +35,7 @@ const composeFile = `services:
 volumes: { receipts: , rows: }
 `
 
-/** Its health check needs the database, so this release is unhealthy once that has moved. */
+/** Its health check needs the database, also after that has moved. */
 const translated = ([sandbox, production]: readonly number[]) => `version: 1
 app: papi
 build: { dockerfile: Dockerfile }
@@ -122,7 +122,7 @@ it.skipIf(!engine)(
         keys.compose.services.web.data = [{ file: "/app/notes.db" }]
         return stringify({
           ...keys,
-          regions: regions.map((one: object) => ({ ...one, strategy: "recreate" })),
+          regions,
         })
       })
       edit("production.env", (text) =>
@@ -132,24 +132,30 @@ it.skipIf(!engine)(
       )
       await run(example('production.env --reason "Move'))
       await expect.poll(status, patience).toMatch(/\.c1 is live in production/)
-      expect(await run(`${example("immunity validate").trim()} || true`)).toContain("volumes/receipts")
+      expect(await run(`${example("immunity validate").trim()} || true`)).toMatch(
+        /volumes\/receipts.*move folder \/app\/receipts to NEW/,
+      )
       edit("immunity.yaml", (text) => text + example("move folder"))
     })
 
     const moved = cluster.commit("Run the Compose file", "none")
     for (const region of ["sandbox", "production"])
-      await step(`steps 6 and 7 in ${region}`, async () => {
+      await step(`step 6 in ${region}`, async () => {
         await expect.poll(status, patience).toContain(`to ${region}, because it moves the service db`)
-        await run(example("--direct").replaceAll("production", region))
-        const started = `^ +${region} +(${moved.slice(0, 7)}|.*no traffic to analyze during maintenance)`
-        await expect.poll(status, patience).toMatch(new RegExp(started, "m"))
-        await run(example("maintenance off").replaceAll("production", region))
+        const commands = example("services export").replaceAll("production", region).trim()
+        expect(await status()).toContain(commands.replaceAll("\n", " && "))
+        await run(`cd ..\n${commands}`)
       })
 
-    await step("step 8", async () => {
+    await step("a rollback across the move, and step 7", async () => {
       await cluster.climb(moved, "succeeded")
       await get("/orders?item=jam&note=after")
-      edit("immunity.yaml", (text) => stringify({ ...parse(text), accept: undefined, regions }))
+      await run("immunity rollback papi --reason Test --yes")
+      await cluster.quiet()
+      expect(await status()).toMatch(/\.c1 is live in production/)
+      expect(await get("/orders")).toHaveLength(2)
+      await run("immunity lock release papi --reason Test --yes")
+      edit("immunity.yaml", (text) => stringify({ ...parse(text), accept: undefined }))
       await cluster.climb(
         cluster.commit("End the move", "none"),
         "succeeded",

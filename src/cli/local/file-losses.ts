@@ -5,7 +5,7 @@ import { readPolicy } from "../../config/read-policy.ts"
 import type { Declared } from "../../core/losses/comparison.ts"
 import { lossesBetween } from "../../core/losses/losses.ts"
 import { decodeText } from "../../core/model/decode-text.ts"
-import { entryOf } from "../../core/model/losses.ts"
+import { entryOf, type Loss, moveEntry } from "../../core/model/losses.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { filesAt } from "../../lib/commit-files.ts"
 import { parseDockerfile } from "../../lib/dockerfile.ts"
@@ -44,10 +44,16 @@ export function lossesOfFile(file: string, policy: Policy): readonly FileLoss[] 
     return earlier && "policy" in earlier ? lossesBetween(declaredBy(earlier.policy, read), next) : []
   })
   const open = losses.flatMap((loss) =>
-    loss.state === "open" ? { entry: entryOf(loss), because: loss.because } : [],
+    loss.state === "open" ? { entry: entryOf(loss), because: loss.because + renameHint(loss) } : [],
   )
   return [...new Map(open.map((loss) => [loss.entry, loss])).values()]
 }
+
+/** The entry of such a folder gives up its files. */
+const renameHint = ({ kind, name, successor }: Loss): string =>
+  kind === "folder" && successor === undefined
+    ? `. If the folder has a new name, keep its files with ${JSON.stringify(moveEntry(kind, name, "NEW"))} in accept`
+    : ""
 
 function declaredBy(policy: Policy, read: Reader): Declared {
   const { root = ".", output, dockerfile, target } = policy.build

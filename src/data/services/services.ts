@@ -19,6 +19,7 @@ import {
   serviceHomes,
 } from "./records.ts"
 import { maskOf } from "./runtime.ts"
+import { storedService } from "./storage.ts"
 import { ServiceSupervisor } from "./supervisor.ts"
 
 export type ServicesOptions = ServiceServer & {
@@ -133,16 +134,23 @@ class LocalServices implements Services {
         )
       const { password, port, spec } = supervisor.service.record
       if (isContainer) network = await supervisor.openToContainers()
+      // A release from before the service moved to a Compose file needs the login that the data has now.
+      const own = definition.compose
+        ? undefined
+        : (await storedService(supervisor.service))?.storage.container?.login
       const address = serviceAddress(
         definition,
         isContainer
           ? { host: name, port: spec.definition.port, password }
           : { host: "127.0.0.1", port, password },
+        own,
       )
+      const spellings =
+        address.password === "" ? [] : [address.password, encodeURIComponent(address.password)]
       for (const [key, text] of Object.entries(variables)) {
         const plain = fillIn(text, address)
         values[key] = { plain }
-        if (plain.includes(password)) secrets.add(key)
+        if (spellings.some((one) => plain.includes(one))) secrets.add(key)
         else secrets.delete(key)
       }
     }

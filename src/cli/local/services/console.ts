@@ -1,6 +1,6 @@
 import { hostname } from "node:os"
 import { describeService } from "../../../core/model/services.ts"
-import { engineOf, serviceAddress } from "../../../data/engines/index.ts"
+import { serviceAddress } from "../../../data/engines/index.ts"
 import type { LocalService, Storage } from "../../../data/services/records.ts"
 import { scriptsOf } from "../../../data/services/runtime.ts"
 import { runtimeOf, storedService } from "../../../data/services/storage.ts"
@@ -41,23 +41,16 @@ function loginOf(
 ): string {
   const { definition } = storage ?? spec
   const [host, own] = ["127.0.0.1", storage?.container?.login]
-  const declared = serviceAddress(definition, { host, port, password: generated })
-  const { user, password, database } = own ?? declared
-  const parts = {
-    user: encodeURIComponent(user),
-    password: encodeURIComponent(password),
-    database: encodeURIComponent(database),
-  }
-  const url =
-    own &&
-    engineOf(definition)
-      ?.url({ ...declared, ...parts })
-      .replace("//:@", "//")
+  const { user, password, database, url } = serviceAddress(
+    definition,
+    { host, port, password: generated },
+    own,
+  )
   const fields = {
     Host: host,
     Port: port,
     ...((own || (definition.engine && !definition.compose)) && { User: user, Database: database }),
-    ...((own || !definition.compose) && { Password: password, URL: url ?? declared.url }),
+    ...((own || !definition.compose) && { Password: password, URL: url }),
   }
   const lines = Object.entries(fields).map(([label, value]) => `${`${label}:`.padEnd(10)}${value}\n`)
   return `${lines.join("")}

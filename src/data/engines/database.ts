@@ -90,10 +90,12 @@ export type DatabaseCopy = AsyncDisposable & {
   readonly addRows: (column: RequiredColumn, constants: readonly string[]) => Promise<void>
   /**
    * Begins to record the command's statements, where the engine can. After the command, the result returns the columns
-   * whose value may depend on something that those have read from the column's table.
+   * whose value may depend on something that those have read from the column's table. With
+   * `thenServes`, the command is the application's start, and what it reads after its last write does not count.
    */
   readonly watchReads?: (
     columns: readonly RequiredColumn[],
+    thenServes?: boolean,
   ) => Promise<() => Promise<readonly RequiredColumn[]>>
   /** Compares it with its first state, once the command has ended. */
   readonly compare: () => Promise<DatabaseChange>

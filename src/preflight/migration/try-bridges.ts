@@ -14,6 +14,8 @@ type Reading = SharedValue | "unreadable"
 type Context = {
   /** Runs the command on new copies, like the first time. */
   readonly runAgain: (hooks: Hooks) => Promise<Run>
+  /** The command is the start of the application, which ends with its health checks. */
+  readonly thenServes: boolean
   readonly engineOf: (database: string) => Bridge["engine"]
   readonly constantsNear: (columns: readonly string[]) => Promise<Constants>
   readonly isSecret: (value: string) => boolean
@@ -111,7 +113,7 @@ export class BridgeTrial {
           await addRows(copy, within(withRows, name), constants)
           await copy.bridge("before", within(bridges, name))
           const watched = within(added, name)
-          if (watched.length > 0) watches.set(name, await copy.watchReads?.(watched))
+          if (watched.length > 0) watches.set(name, await copy.watchReads?.(watched, context.thenServes))
         },
         after: async (copy, name) => {
           for (const column of (await watches.get(name)?.()) ?? []) read.add(column)

@@ -10,6 +10,7 @@ import {
 } from "../../core/migration/observation.ts"
 import { summarizeTrial, type TrialEvidence } from "../../core/migration/summarize.ts"
 import type { Bridge } from "../../core/model/bridge.ts"
+import { startsGroup } from "../../core/model/compose/model.ts"
 import { describeScope } from "../../core/model/database-scope.ts"
 import type { ExplorationSpec } from "../../core/model/exploration.ts"
 import type { MigrationSummary } from "../../core/model/migration-trial.ts"
@@ -92,6 +93,7 @@ async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<
     const mask = new JobMask(app, secretsOf(job)).text
     const bridged = await bridgeTrial?.conclude(databases, {
       runAgain: (hooks) => run(job.instance, extentOf, hooks),
+      thenServes: startsGroup(job.instance.run),
       engineOf: (name) => stores.databases.find((one) => one.name === name)?.engine,
       constantsNear: (columns) => constantsNear(columns, job.instance, context),
       isSecret: (value) => mask.replace(value) !== value,

@@ -166,6 +166,17 @@ export type ComposeRun = {
   readonly isWorker?: true | undefined
 }
 
+/** Whether a task with these settings starts a whole group, as `release.atStart` does, instead of one command. */
+export const startsGroup = ({
+  start,
+  compose,
+}: {
+  readonly start: string
+  readonly compose?: ComposeRun | undefined
+}): boolean =>
+  start === "" &&
+  compose?.containers.some(({ name, role }) => name === compose.main && role !== "task") === true
+
 /** The part of a container that a build needs. */
 export type ComposeImage = Pick<ComposeContainer, "name" | "image" | "build" | "defaults">
 

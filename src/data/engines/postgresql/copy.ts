@@ -53,7 +53,8 @@ export async function copyOf(
     bridge: (step, bridges) => withSession((session) => bridgeIn(session, step, bridges, signal)),
     sharedValue: (column) => withSession((session) => sharedValueIn(session, column)),
     addRows: (column) => withSession((session) => addRowsIn(session, column)),
-    watchReads: (columns) => watchReads({ withSession, log: `${address.host}/log` }, columns),
+    watchReads: (columns, thenServes) =>
+      watchReads({ withSession, log: `${address.host}/log` }, columns, thenServes),
     activity: () => activityOf(observer, address.database, first.names),
     async compare() {
       const usesOmitted = (await usage()) !== unused

@@ -26,6 +26,7 @@ type Relation = { readonly oid: number; readonly bit: number | null }
 export async function watchReads(
   { withSession, log }: Copy,
   columns: readonly RequiredColumn[],
+  thenServes = false,
 ): Promise<() => Promise<readonly RequiredColumn[]>> {
   const relationsNow = (): Promise<readonly (readonly Relation[])[]> =>
     withSession(async (session) => {
@@ -56,12 +57,16 @@ export async function watchReads(
         "its server's log does not show what a query reads; remove any logging options from args",
       )
     const dependent = new Set<RequiredColumn>()
+    // A migration tool writes a record after each migration. Reads after the last write are those of a health check.
+    let untilRecorded: readonly RequiredColumn[] | undefined
     for await (const entry of entriesOf(log, start, end)) {
       for (const [at, column] of columns.entries())
         if (readsRows(entry, [...(after[at] ?? []), ...(before[at] ?? [])]) || computes(entry, column))
           dependent.add(column)
+      if (/\bALTER\s+TABLE\b/i.test(entry)) untilRecorded = undefined
+      else if (thenServes && /:resultRelation [1-9]/.test(entry)) untilRecorded = [...dependent]
     }
-    return [...dependent]
+    return untilRecorded ?? [...dependent]
   }
 }
 

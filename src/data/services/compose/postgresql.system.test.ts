@@ -203,6 +203,21 @@ describe.skipIf(!engine)("PostgreSQL from a Compose file", { timeout: 600_000 },
       )
       expect(await reads?.()).toEqual([column])
       expect((await copy.compare()).after.tables[0]?.columns).toHaveLength(3)
+
+      // A start ends with its health check, whose query follows the record of the last migration.
+      await trial.query("postgresql", "CREATE TABLE migrations (name text)")
+      const [alter, read] = ["ALTER TABLE notes ALTER upper DROP DEFAULT", "SELECT * FROM notes"]
+      const record = "INSERT INTO migrations VALUES ('upper')"
+      for (const [statements, thenServes, dependent] of [
+        [[alter, record, read], true, []],
+        [[alter, record, read], false, [column]],
+        [[alter, read, record, read], true, [column]],
+        [[record, alter, read], true, [column]],
+      ] as const) {
+        const watched = await copy.watchReads?.([column] as never, thenServes)
+        for (const statement of statements) await trial.query("postgresql", statement)
+        expect(await watched?.(), statements.join("; ")).toEqual(dependent)
+      }
     }
     const file = join(copiesIn, "snapshot")
     await database.save(file, signal)

@@ -33,6 +33,18 @@ export async function checkFile(options: InitOptions): Promise<Report> {
   const text = decodeText(readFileSync(file))
   const read = readPolicy(text, { file, files: () => workingFiles(file) })
   if ("problems" in read) throw new Stop(exit.config, printProblems(read.problems, text))
+  const report = await tryFile(read, options)
+  const lacksExploration =
+    report.verdict?.kind === "works" && !read.policy.explore && options.exploration === "try" && !options.api
+  return lacksExploration ? { ...report, remarks: [...report.remarks, withoutExploration] } : report
+}
+
+const withoutExploration = `No browser will try your releases before your users do, because ${file} has no explore. If the application has pages, add explore: true; see docs/analysis/exploration.md.`
+
+async function tryFile(
+  read: Exclude<ReturnType<typeof readPolicy>, { readonly problems: unknown }>,
+  options: InitOptions,
+): Promise<Report> {
   const { policy } = read
   const { app, build, regions } = policy
   const folder = resolve(build.root ?? ".")

@@ -38,6 +38,13 @@ describe("the start of a group", () => {
     expect(step({ migrate: failed(0) })).toEqual({ kind: "fail", name: "migrate" })
   })
 
+  it("blames a container that has exited, and not the proxy that needs it", () => {
+    expect(step({ migrate: done, api: failed(0), proxy: failed(maxRestarts) })).toEqual({
+      kind: "fail",
+      name: "api",
+    })
+  })
+
   it("does not take the exit of a server for a completion", () => {
     expect(step({ migrate: done, api: done })).toEqual({ kind: "fail", name: "api" })
     expect(endedMember(members, (name) => name === "proxy")).toBe("api")

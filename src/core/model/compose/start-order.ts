@@ -33,7 +33,15 @@ export function nextStartStep(
       one.facts.state === "missing" ||
       (one.facts.state === "ended" && !isDone(one) && (!one.restarts || one.facts.failures >= maxRestarts)),
   )
-  if (failed) return { kind: "fail", name: failed.name }
+  // nginx exits if its API has, and only the API's log has the reason.
+  const causeOf = (member: (typeof all)[number]): string => {
+    const ended = all.find(
+      (one) =>
+        one.facts.state === "ended" && !isDone(one) && member.dependsOn.some(({ name }) => name === one.name),
+    )
+    return ended ? causeOf(ended) : member.name
+  }
+  if (failed) return { kind: "fail", name: causeOf(failed) }
   const isMet = ({ name, condition }: MemberRules["dependsOn"][number]): boolean => {
     const other = all.find((one) => one.name === name)
     if (!other || isDone(other)) return true

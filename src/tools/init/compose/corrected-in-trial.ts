@@ -1,3 +1,4 @@
+import { findBrowser } from "../../../browser/find-browser.ts"
 import type { InitOptions } from "../description.ts"
 import { productionValues } from "../production-env.ts"
 import { listIn } from "../questions.ts"
@@ -57,7 +58,7 @@ export async function correctedInTrial(
     // The file that is written allows only one copy then.
     const verdict = judgeProduct({ ...run, needsToRunAlone: false }, circumstances)
     const observed = withObservations(proposal, run, options.copies === undefined)
-    const seen = { memory: run.failure ? undefined : run.memory, explores: canExplore(run, options) }
+    const seen = { memory: run.failure ? undefined : run.memory, explores: canExplore(run, verdict, options) }
     const outcome = {
       proposal: observed,
       draft: draftOf(observed, setting, seen),
@@ -81,7 +82,17 @@ const reachOf = ({ failure, tables }: ProductRun, verdict: Verdict): number =>
     ? stages.indexOf(failure.stage)
     : stages.length + Number(verdict.kind !== "fails") + Number(Boolean(tables?.after))
 
-/** An exploration cannot pass a proxy's password. */
-const canExplore = ({ recording }: ProductRun, { exploration, login }: InitOptions): boolean =>
-  exploration === "assume" ||
-  (exploration === "try" && !login && typeof recording === "object" && isExplorable(recording))
+/**
+ * An exploration cannot pass a proxy's password. A product that does not work yet gets one, because the owner goes on
+ * with `init --check`, which changes no file, and a release that cannot be explored is not delayed.
+ */
+function canExplore(
+  { recording }: ProductRun,
+  verdict: Verdict,
+  { exploration, login, api }: InitOptions,
+): boolean {
+  if (exploration !== "try") return exploration === "assume"
+  if (login) return false
+  if (typeof recording === "object" && isExplorable(recording)) return true
+  return verdict.kind === "fails" && !api && !("problem" in findBrowser())
+}

@@ -82,6 +82,19 @@ describe.skipIf(!canIsolate || !engine)("init for a Compose file", () => {
     expect(stdout).toMatch(/This file works: .*its 2 scripts and styles loaded.*its API call got a response/)
   })
 
+  it.skipIf("problem" in findBrowser())(
+    "turns the exploration on although the product does not work yet",
+    async () => {
+      const files = {
+        ...shop(),
+        "server.js": "throw new Error(\"Invalid HTTP_HOST header: 'localhost:3000'\")",
+      }
+      const { stdout, file } = await init(files, { engine: socket, args: host, explores: true })
+      expect(stdout).toMatch(/This file does not work yet.*Add localhost to the hosts/s)
+      expect(file.explore).toBeDefined()
+    },
+  )
+
   it("accepts a front page that returns 404 only with --api, and prints no secret as JSON", async () => {
     const { stdout, folder } = await init(
       { "compose.yaml": `services:\n  ${apiService}\n`, Dockerfile: nodeImage, "server.js": api },

@@ -138,7 +138,7 @@ function causeIn(log: string, circumstances: Circumstances): string {
     "missing-table": addMigration(circumstances),
     "database-unreachable":
       "Correct the database's address in production.env; its host is the name of its service",
-    "rejected-host": "Add the domain to the hosts that the application allows",
+    "rejected-host": `Add ${(cause?.kind === "rejected-host" && cause.host) || "the domain"} to the hosts that the application allows. They must include the domain, and any name that a health check or another container uses, such as localhost`,
   } as Readonly<Record<string, string>>
   const remedy = own[cause?.kind ?? ""]
   return (

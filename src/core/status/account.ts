@@ -89,6 +89,8 @@ const checkedIn = (rollout: Rollout, { stage, verdicts, hints = [] }: StageResul
     const { metric: signal, kind, because } = result
     if (hints.some((hint) => hint.signal === signal) || (signal === "log_errors" && rollout.crashes > 0))
       return []
+    // The region has become worse since this result.
+    if (signal === historyName && rollout.suspicion) return []
     if (kind === "ok") return { stage, signal, because }
     return isInconclusive(rollout, result) ? { stage, signal, because: `inconclusive: ${because}` } : []
   })

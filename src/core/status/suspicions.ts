@@ -72,13 +72,15 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
           `Region ${region.name} became worse than before ${release}`,
           `minutes, and rolls ${release} back if it is the cause`,
         ]
+    const mayReturn = ["withdrawal", "shutdown"].includes(suspicion.step) && suspicion.remedy === undefined
+    const warning = mayReturn ? " To rule out a coincidence, it may first give it traffic once more." : ""
     return {
       name: "Investigating",
       tone: "wait",
       ...withReminder({
         ...about,
         sentence: `${headline}: ${suspicion.symptom.because}. Experiment: ${experimentLabels[suspicion.step]}.`,
-        action: `Immunity decides within ${outlook}. ${rollback}`,
+        action: `Immunity decides within ${outlook}.${warning} ${rollback}`,
       }),
     }
   }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest"
+import { accountOf } from "../../core/status/account.ts"
 import {
   experimentsOf,
   minute,
@@ -54,6 +55,21 @@ describe("a release that harms both sides", () => {
     service.world.push("b2", watchedPolicy())
     service.run(30 * minute)
     expect(outcomeOf(service)).toEqual(rolledBack)
+  })
+
+  it("is announced to get traffic once more, and its region is not called as good as before", () => {
+    const service = serviceWith()
+    service.world.push("b2", watchedPolicy())
+    const account = () =>
+      accountOf(service.world.state, rolloutOf(service)).checked.map(({ signal }) => signal)
+    service.run(10 * minute, () => service.weightOf("b2") > 0 && account().includes("history"))
+    expect(account()).toContain("history")
+    service.behaviour = () => (service.weightOf("b2") > 0 ? { errors: 0.3 } : {})
+    service.run(10 * minute, () => experimentsOf(service).length === 1)
+    expect(statusText(service)).toContain("it may first give it traffic once more")
+    expect(account()).not.toContain("history")
+    service.run(10 * minute, () => experimentsOf(service).length === 3)
+    expect(statusText(service)).toMatch(/^Investigating(?!.*traffic once more)/)
   })
 
   it("loses its instances too if they do the harm without traffic", () => {

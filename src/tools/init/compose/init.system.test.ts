@@ -71,7 +71,9 @@ describe.skipIf(!canIsolate || !engine)("init for a Compose file", () => {
     const built = layers()
     expect(built.length).toBeGreaterThan(before.length)
 
-    expect((await check(folder, socket)).stdout).toMatch(/^This file works: /)
+    expect((await check(folder, socket, [], { explores: true })).stdout).toMatch(
+      /^This file works: .*immunity.yaml has no explore/s,
+    )
     expect(layers()).toEqual(built)
     expect(engine?.command("ps", "--all", "--quiet")).toBe("")
   })

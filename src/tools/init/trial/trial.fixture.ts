@@ -81,7 +81,12 @@ export async function init(files: Files, options?: Options) {
 }
 
 /** Runs `immunity init --check` in the folder of an earlier `init`. */
-export const check = (folder: string, engine = "/missing", args: readonly string[] = []) =>
+export const check = (
+  folder: string,
+  engine = "/missing",
+  args: readonly string[] = [],
+  { explores = false } = {},
+) =>
   promisify(execFile)(
     process.execPath,
     [
@@ -89,7 +94,7 @@ export const check = (folder: string, engine = "/missing", args: readonly string
       "init",
       "--check",
       ...args,
-      "--no-explore",
+      ...(explores ? [] : ["--no-explore"]),
       ...(canIsolate ? [] : ["--trial-network"]),
     ],
     { cwd: folder, env: { ...process.env, DOCKER_HOST: `unix://${engine}` } },

@@ -64,10 +64,11 @@ export function addHelp(program: Command): void {
   program
     .helpCommand(false)
     .command("help [topic...]")
-    .description("Show help for a command, or for the topics advanced and exit-codes")
+    .description("Show help for a command, or for the topics advanced, exit-codes and manual")
     .action((topic: readonly string[]) => {
       if (topic.join() === "exit-codes") printExitCodes()
       else if (topic.join() === "advanced") printAdvanced(program)
+      else if (topic.join() === "manual") process.stdout.write(`${manualIndex}\n`)
       else commandAt(program, topic).outputHelp()
     })
 }
@@ -79,8 +80,7 @@ function summary(program: Command): string {
     ...Object.entries(dailyCommands).map(([name, text]) => row(name, text)),
     "",
     ...Object.keys(groupedCommands).map((name) => row(name, group(program, name).description())),
-    "For more, run: immunity help <command>, or immunity help advanced",
-    `The manual: ${manualIndex}\n`,
+    "For more, run: immunity help <command>, help advanced, or help manual\n",
   ].join("\n")
 }
 

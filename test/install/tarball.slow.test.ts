@@ -46,7 +46,7 @@ it("contains each page of the manual that a message cites, and the help says whe
     .flatMap((file) => read(file).match(/(?<![\w/.])docs\/[\w/-]+\.md/g) ?? [])
   expect(cited.length).toBeGreaterThan(10)
   expect(cited.filter((page) => !existsSync(join(installed, page)))).toEqual([])
-  expect(execFileSync(join(installed, "bin/immunity"), ["help"], { encoding: "utf8" })).toContain(
+  expect(execFileSync(join(installed, "bin/immunity"), ["help", "manual"], { encoding: "utf8" })).toContain(
     join(installed, "docs/README.md"),
   )
 })

@@ -6,6 +6,7 @@ import {
   type ComposeRoute,
   type ComposeRun,
   containerFolder,
+  startsGroup,
   type Template,
 } from "../../../core/model/compose/model.ts"
 import { expand } from "../../../core/model/compose/templates.ts"
@@ -71,7 +72,8 @@ export function planGroup(
   if (!main)
     throw new Error(`the release has no container ${compose.main}; correct its name in immunity.yaml`)
   const { start } = spec.run
-  if (compose.isWorker || start !== "" || (spec.task && main.role === "task")) {
+  const isAlone = spec.task ? !startsGroup({ start, compose }) : start !== ""
+  if (compose.isWorker || isAlone) {
     const alone = { ...resolve(main), dependsOn: [], runsOnce: spec.task }
     const member = start === "" ? alone : withCommand(alone, start)
     if (spec.task) return { kind: "command", members: [{ ...member, restarts: undefined }], routes: [] }

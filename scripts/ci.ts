@@ -65,11 +65,11 @@ function remarksOn(results: readonly Result[]): readonly string[] {
   const isLeft = ({ name }: Job): boolean => !results.some(({ job }) => job === name)
   const left = jobs.filter(isLeft)
   const files = new Set(left.map(({ file }) => file))
-  const never = jobs.filter(({ inCi }) => inCi === "never").map(({ name }) => name)
+  const never = jobs.filter(({ inCi }) => inCi === "never")
   return [
     ...chosen.filter(isLeft).map(({ name }) => `not started, because the time was used up: ${name}`),
     `The run took ${asMinutes(process.uptime())}. ${files.size} files were not run, or only in part (${left.length} of ${jobs.length} jobs).`,
-    `Each job is chosen within ${turnCount} consecutive commits, except ${never.join(" and ")}.`,
+    `Each job is chosen within ${turnCount} consecutive commits, except ${never.length} jobs of ${[...new Set(never.map(({ file }) => file))].join(" and ")}.`,
     `To run the same selection: npm run suite -- ci --commit ${commit.id}${options.fixed ? " --fixed" : ""}`,
     "To run everything: npm run suite -- all",
   ]

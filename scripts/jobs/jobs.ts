@@ -7,6 +7,7 @@ import type { Demands, Job } from "./job.ts"
 
 const upgrade = "test/upgrade/upgrade.suite.test.ts"
 const campaign = "test/faults/campaign/main.ts"
+const eachFault = faults.map(({ id }) => `--only ${id}`)
 
 /** The fixed part of CI. */
 const always = [
@@ -19,7 +20,7 @@ const never = [
   // It needs definitions from other projects, which no package provides.
   "test/analyze/crds.suite.test.ts",
   // The full campaign takes hours. CI runs each fault with fewer repetitions.
-  campaign,
+  ...eachFault.map((flags) => `${campaign} ${flags}`),
 ]
 
 const parts = (count: number): readonly string[] =>
@@ -28,7 +29,7 @@ const parts = (count: number): readonly string[] =>
 /** The flags of each job of a file that has several. Divide independent cases that take over 15 minutes together. */
 const divided: Readonly<Record<string, readonly string[]>> = {
   [upgrade]: releasedCommits.map((commit) => `--from ${commit}`),
-  [campaign]: ["", ...faults.map(({ id }) => `--quick --only ${id}`)],
+  [campaign]: eachFault.flatMap((flags) => [flags, `--quick ${flags}`]),
   "test/install/install.suite.test.ts": ["--source tarball", "--source git"],
   "test/apps/apps.suite.test.ts": parts(3),
   "test/apps/ordinary.suite.test.ts": parts(5),

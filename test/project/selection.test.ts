@@ -5,6 +5,7 @@ import { readDurations, secondsOfFile } from "../../scripts/jobs/durations.ts"
 import { allJobs } from "../../scripts/jobs/jobs.ts"
 import { estimateSeconds, inStartingOrder } from "../../scripts/jobs/schedule.ts"
 import { budgetSeconds, select } from "../../scripts/jobs/selection.ts"
+import { faults } from "../faults/campaign/list.ts"
 import { releasedCommits } from "../golden/exchanges/recordings.ts"
 import { inPart } from "../support/part.ts"
 import { job, namesOf } from "./job.fixture.ts"
@@ -43,7 +44,7 @@ describe("the jobs of this checkout", () => {
     const chosen = new Set(runs.flat())
     expect(namesOf(jobs.filter((one) => !chosen.has(one)))).toEqual([
       "test/analyze/crds.suite.test.ts",
-      "test/faults/campaign/main.ts",
+      ...faults.map(({ id }) => `test/faults/campaign/main.ts --only ${id}`),
     ])
     const remedy = "a job is too long for CI; divide its file in scripts/jobs/jobs.ts"
     for (const run of runs) expect(estimateSeconds(run), remedy).toBeLessThanOrEqual(budgetSeconds)

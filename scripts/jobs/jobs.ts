@@ -31,7 +31,7 @@ const divided: Readonly<Record<string, readonly string[]>> = {
   [upgrade]: releasedCommits.map((commit) => `--from ${commit}`),
   [campaign]: eachFault.flatMap((flags) => [flags, `--quick ${flags}`]),
   "test/install/install.suite.test.ts": ["--source tarball", "--source git"],
-  "test/apps/apps.suite.test.ts": parts(3),
+  "test/apps/apps.suite.test.ts": parts(5),
   "test/apps/ordinary.suite.test.ts": parts(5),
   "test/frontends/frontends.suite.test.ts": parts(2),
   "test/migrations/migrations.suite.test.ts": parts(3),
@@ -59,6 +59,8 @@ const demands: Readonly<Record<string, Demands>> = {
   release: { workers: 1, addsInterfaces: true },
   // Its users send 500 requests a second without waiting, which half a core cannot serve.
   faults: { workers: 2, addsInterfaces: true },
+  // Rails serves 20 requests a second on one thread, and falls behind if it shares half a core with a large insert.
+  migrations: { workers: 2 },
   // It compares the latencies of 27 services under load.
   "test/analyze/otel.suite.test.ts": { workers: 2 },
   kubernetes: { workers: 2, addsInterfaces: true, exclusive: "kube-proxy's rules" },

@@ -49,7 +49,8 @@ const demands: Readonly<Record<string, Demands>> = {
   guide: { workers: 1, usesBrowser: true },
   dashboard: { workers: 1, usesBrowser: true },
   frontends: { workers: 2, usesBrowser: true },
-  demo: { workers: 1, usesBrowser: true, addsInterfaces: true },
+  // Beside its 300 requests a second, an exploration takes two minutes of one core, and the demo waits four.
+  demo: { workers: 2, usesBrowser: true, addsInterfaces: true },
   apps: { workers: 2, usesBrowser: true, addsInterfaces: true },
   // Its users repeat an action that a new interface has aborted.
   "test/apps/ordinary.suite.test.ts": { workers: 2, addsInterfaces: true },

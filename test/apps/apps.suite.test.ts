@@ -39,18 +39,21 @@ for (const one of inPart(cases))
     await step(`${one.name}, total`, () => runCase(one))
   })
 
-describe("a published application", () => {
-  const cleanup = new AsyncDisposableStack()
-  let machine: Machine
-  beforeAll(async () => {
-    machine = await openMachine(isRoot ? "root" : "non-root", cleanup)
-  })
-  afterAll(() => cleanup.disposeAsync())
+const published = inPart(packages)
 
-  for (const one of inPart(packages))
-    it.concurrent(`${one.name} has a good release promoted and a bad one rolled back`, ({ skip }) =>
-      releasePackage(one, machine.cluster, window, skip))
-})
+if (published.length > 0)
+  describe("a published application", () => {
+    const cleanup = new AsyncDisposableStack()
+    let machine: Machine
+    beforeAll(async () => {
+      machine = await openMachine(isRoot ? "root" : "non-root", cleanup)
+    })
+    afterAll(() => cleanup.disposeAsync())
+
+    for (const one of published)
+      it.concurrent(`${one.name} has a good release promoted and a bad one rolled back`, ({ skip }) =>
+        releasePackage(one, machine.cluster, window, skip))
+  })
 
 async function runCase({ name, framework, agent }: Case): Promise<string> {
   await using cleanup = new AsyncDisposableStack()

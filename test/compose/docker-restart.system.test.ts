@@ -1,4 +1,4 @@
-import { afterAll, expect, it } from "vitest"
+import { afterAll, expect, it, onTestFinished } from "vitest"
 import { slowMinute } from "../../src/testing/wait.ts"
 import { filesOf, roles } from "./notes-product.ts"
 import { openSite } from "./site.ts"
@@ -38,3 +38,27 @@ it.skipIf(!engine)("blames no release for restarts of Docker", { timeout: 15 * s
     expect(`${title}: ${because}`).toMatch(/was lost: .*ended with a restart of the container engine/)
   expect(await text("/api/version")).toBe("2 hello")
 })
+
+it.skipIf(!engine)(
+  "gives no other container the address of an instance that ended with Docker",
+  { timeout: 10 * slowMinute },
+  async () => {
+    if (!engine) return
+    // Docker chooses the same ports after each start.
+    await stopDocker(engine, "SIGTERM")()
+    const region = "size: 1, compare: none, bake: 0s"
+    const { text } = await openSite(engine, { keys: roles, region, files: filesOf(1) })
+    const portsOf = (filter: string): readonly string[] =>
+      engine.command("ps", "--filter", filter, "--format", "{{.Ports}}").match(/\d+(?=->)/g) ?? []
+    const former = portsOf("label=immunity.group")
+    expect(former.length).toBeGreaterThan(0)
+
+    await stopDocker(engine, "SIGTERM")()
+    const ports = ["8000", "8001", "8002", "8003"].flatMap((port) => ["--publish", `127.0.0.1::${port}`])
+    engine.command("run", "--detach", "--name", "other", ...ports, "node:24", "sleep", "600")
+    onTestFinished(() => void engine.command("rm", "--force", "other"))
+    expect(portsOf("name=other")).toHaveLength(4)
+    expect(portsOf("name=other").filter((port) => former.includes(port))).toEqual([])
+    await expect.poll(() => text("/api/version"), { timeout: 3 * slowMinute }).toBe("1 hello")
+  },
+)

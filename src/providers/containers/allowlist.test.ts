@@ -110,7 +110,7 @@ it("containers are read-only except for a tmpfs, unprivileged and resource-limit
       Memory: good.memory,
       MemorySwap: good.memory,
       NanoCpus: 1e9,
-      PortBindings: { "8080/tcp": [{ HostIp: "127.0.0.1", HostPort: "" }] },
+      PortBindings: { "8080/tcp": [{ HostIp: "127.0.0.1", HostPort: expect.stringMatching(/^\d{5}$/) }] },
       RestartPolicy: { Name: "no" },
     },
   })

@@ -1,4 +1,3 @@
-import { randomInt } from "node:crypto"
 import { Type } from "typebox"
 import { Value } from "typebox/value"
 import { releaseSuffixPattern } from "../../core/model/configuration.ts"
@@ -7,6 +6,7 @@ import { type ContainerSpec, containerUid } from "../../ports/containers.ts"
 import type { JobPriority } from "../../ports/sandbox.ts"
 import { SessionFields } from "../../ports/session-schemas.ts"
 import { cpuShareFor } from "./cpu-share.ts"
+import { randomPort } from "./published-port.ts"
 
 const MiB = 1024 ** 2
 const plain = (maxLength: number) => Type.String({ maxLength, pattern: "^[^\\u0000]*$" })
@@ -131,15 +131,11 @@ function tmpfsOf({ ordinary, data = [] }: ContainerSpec): Readonly<Record<string
 export const portsOf = ({ port, metricsPort }: ContainerSpec): readonly string[] =>
   [port, metricsPort].filter((one) => one !== undefined).map((one) => `${one}/tcp`)
 
-/**
- * An engine that chooses ports itself gives no two neighbouring ones, so they are chosen here, from its
- * range.
- */
+/** The port for metrics follows the application's. */
 function publishedOf(spec: ContainerSpec, host: string) {
-  const first = 32_768 + 2 * randomInt(14_000)
-  const isPair = spec.metricsPort !== undefined
+  const first = randomPort()
   return Object.fromEntries(
-    portsOf(spec).map((port, i) => [port, [{ HostIp: host, HostPort: isPair ? String(first + i) : "" }]]),
+    portsOf(spec).map((port, i) => [port, [{ HostIp: host, HostPort: String(first + i) }]]),
   )
 }
 

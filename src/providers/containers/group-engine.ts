@@ -23,6 +23,7 @@ import { ownerLabel } from "./docker.ts"
 import { DockerImages } from "./docker-images.ts"
 import { putLink, seesFolder } from "./files.ts"
 import { withOwnNode } from "./own-node.ts"
+import { randomPortRange } from "./published-port.ts"
 import { freeSubnets } from "./subnets.ts"
 import { demultiplex, EngineRefused, open } from "./wire.ts"
 
@@ -115,7 +116,7 @@ class DockerGroups extends DockerImages implements GroupEngine {
           ...cpuShareFor(this.#priority),
           ...(isOffline(group) && { Dns: [noResolver] }),
           NetworkMode: group.network,
-          PortBindings: port && { [port]: [{ HostIp: this.#host, HostPort: "" }] },
+          PortBindings: port && { [port]: [{ HostIp: this.#host, HostPort: randomPortRange() }] },
           Binds: mounts.flatMap((mount) => (mount.kind === "path" ? bindOf(mount) : [])),
           Mounts: mounts.flatMap((mount) => (mount.kind === "volume" ? this.#volumeOf(group, mount) : [])),
           Tmpfs: Object.fromEntries(

@@ -105,10 +105,14 @@ function copyLibrary(library: string, root: string): void {
   copyFileSync(library, join(root, library))
 }
 
-/** The paths of the shared libraries that a program is linked with; none for a script or other file. */
+/** The paths of the shared libraries that a program is linked with; none for a static program or another file. */
 async function libraries(path: string): Promise<readonly string[]> {
   if (!isProgram(path)) return []
-  const { stdout } = await run("ldd", [path])
+  const { stdout } = await run("ldd", [path]).catch((error: { readonly code?: unknown }) => {
+    // ldd exits with 1 for a program that is linked statically.
+    if (error.code !== 1) throw error
+    return { stdout: "" }
+  })
   return stdout
     .split("\n")
     .map((line) => line.match(/=> (\/\S+)/)?.[1] ?? line.match(/^\s*(\/\S+)/)?.[1])

@@ -62,12 +62,11 @@ export const nestImage: Application = {
     await generateNest(project)
     project.replace("src/main.ts", "process.env.PORT ?? ", "")
     // A container reaches no registry here, so the packages are installed into the base image instead.
-    // The linter is left out: it is linked statically, and a base image is assembled with ldd.
     const packages = `${setup.machine.tools}/nest-image`
     await project.run(
       "sh",
       "-c",
-      'mkdir "$0" && cp package*.json "$0" && cd "$0" && npm ci --ignore-scripts --no-audit && rm -rf node_modules/@oxlint*',
+      'mkdir "$0" && cp package*.json "$0" && cd "$0" && npm ci --ignore-scripts --no-audit',
       packages,
     )
     project.write({

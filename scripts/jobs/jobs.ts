@@ -49,7 +49,7 @@ const demands: Readonly<Record<string, Demands>> = {
   guide: { workers: 1, usesBrowser: true },
   dashboard: { workers: 1, usesBrowser: true },
   frontends: { workers: 2, usesBrowser: true },
-  // Beside its 300 requests a second, an exploration takes two minutes of one core, and the demo waits four.
+  // Beside its 300 requests a second, an exploration takes two minutes of one core.
   demo: { workers: 2, usesBrowser: true, addsInterfaces: true },
   apps: { workers: 2, usesBrowser: true, addsInterfaces: true },
   // Its users repeat an action that a new interface has aborted.

@@ -14,8 +14,8 @@ import type { DemoRuntime } from "./runtime.ts"
 import { Traffic } from "./traffic.ts"
 import { Visitors } from "./visitors.ts"
 
-/** The longest wait for an expected change, in milliseconds. */
-const timeout = 240_000
+/** The longest wait for an expected change, in milliseconds. An exploration has none for minutes on a busy machine. */
+const timeout = 600_000
 
 /**
  * All parts of a demo in one temporary folder: repository, control plane, agent, router and load generator.

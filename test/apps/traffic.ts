@@ -52,7 +52,7 @@ export async function request(
   url: string,
   init: RequestInit = {},
 ): Promise<{ readonly text: string; readonly headers: Headers }> {
-  const response = await fetch(url, { ...init, signal: AbortSignal.timeout(30_000) })
+  const response = await fetch(url, { signal: AbortSignal.timeout(30_000), ...init })
   const text = await response.text()
   if (!response.ok) throw new Error(`${url} returned ${response.status}: ${text.slice(0, 200)}`)
   return { text, headers: response.headers }

@@ -1,6 +1,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict"
 import { randomUUID } from "node:crypto"
 import type { Browser, Page, Request } from "playwright-core"
+import { longestGap } from "../../../src/core/state/pause.ts"
 import { sleep, slowMinute, until } from "../../../src/testing/wait.ts"
 import { progress, step } from "../../support/steps.ts"
 import { request, Traffic } from "../traffic.ts"
@@ -105,8 +106,11 @@ export async function runScenario(
         progress((await project.immunity(words, name).catch(String)).slice(-3_000))
       throw error
     })
-  const expectVersion = async (version: number): Promise<void> =>
-    match((await request(`${project.url}${paths[0]}`)).text, new RegExp(`version-${version}`))
+  const expectVersion = async (version: number): Promise<void> => {
+    // After a rollback with `strategy: recreate`, the router holds the request until the previous release has started.
+    const signal = AbortSignal.timeout(longestGap)
+    match((await request(`${project.url}${paths[0]}`, { signal })).text, new RegExp(`version-${version}`))
+  }
 
   const configuration = await application.generate(setup)
   await step(`${name}, init`, async () => {

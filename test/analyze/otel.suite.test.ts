@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { afterAll, beforeAll, describe, it } from "vitest"
 import { exit } from "../../src/lib/exit.ts"
-import { sleep } from "../../src/testing/wait.ts"
+import { sleep, slowMinute, until } from "../../src/testing/wait.ts"
 import { progress } from "../support/steps.ts"
 import { isInstalled, openFleet, type Release } from "./otel/fleet.ts"
 import type { Ran } from "./site.ts"
@@ -71,10 +71,17 @@ describe.skipIf(!isInstalled)("analysis of OpenTelemetry's metrics", () => {
 
   beforeAll(async () => {
     fleet = await openFleet(releases)
-    // The baselines started first and have reported; the last canary has not.
-    await sleep(25_000)
+    // The baselines started first, so they report before the last canary does.
+    const query = new URLSearchParams({ query: 'target_info{service_version="python-pushed-base"}' })
+    await until(
+      "the baseline's first report",
+      async () =>
+        (await (await fetch(`${fleet.url}/api/v1/query?${query}`)).text()).includes("python-pushed-base") ||
+        undefined,
+      2 * slowMinute,
+    )
     live = analyze(...versions("python-pushed", "slow-tail"))
-    await sleep(45_000)
+    await sleep(70_000)
     from = Date.now()
     await sleep(Math.max(...offsets) + 310_000)
     await live

@@ -158,7 +158,10 @@ async function failedDatabase({ cluster, dir, engine, follow, order, orders, run
   engine.command("kill", id?.[0] ?? "")
   await expect.poll(async () => (await cluster.app()).word, { timeout }).toBe("Service down")
 
-  expect(await follow("A failed database", 1)).toMatch(/Service down.*database files are incompatible/s)
+  // The service is down from the kill on, but its log has the error only after its next start.
+  await expect
+    .poll(() => follow("A failed database", 1), { timeout })
+    .toMatch(/Service down.*database files are incompatible/s)
   expect(await follow("A failed database", 2, 3)).toMatch(/Service down.*get-your-data-back\.md/s)
   expect(await follow("Return the database to a backup", 2, 3)).toMatch(/is live in production.*sliced/s)
   expect(await orders()).toEqual(saved)

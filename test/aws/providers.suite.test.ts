@@ -230,6 +230,8 @@ describe.skipIf(!hasMoto)("on the emulator", () => {
       const address = async () => (await members(strict.id))[0]?.address
       await until("the instance", async () => (await fetch(`http://${await address()}/`)).ok)
       await sleep(2_000)
+      // A running provider would return its reading from before the wait.
+      providers = bench.open()
       expect(await members(strict.id)).toMatchObject([{ health: "starting", probe: "Health checks failed" }])
     })
 

@@ -1,5 +1,6 @@
-// What cdf99f51 (format 6) kept outside its store, as recorded by record-format.ts. The application wrote the notes
-// "one", "two" and "three". Between the last two, a snapshot was restored in place, which does not cover Redis or files.
+// What cdf99f51 and 011670fa (formats 6 and 7) kept outside their store, as recorded by record-format.ts. The
+// application wrote the notes "one", "two" and "three". Between the last two, a snapshot was restored in place, which
+// does not cover Redis or files.
 
 import { execFileSync, spawnSync } from "node:child_process"
 import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs"
@@ -22,23 +23,30 @@ import { testFolder } from "../../src/testing/folders.ts"
 import { DataServer } from "../support/data-server.ts"
 
 const timeout = 180_000
-const key = "a-key-that-protects-only-the-fixture-of-format-6"
 const has = (program: string): boolean => !spawnSync(program, ["--version"]).error
 
 /** Storage names the program that has written it. */
-const recorded = {
-  db: {
-    program: "/usr/lib/postgresql/15/bin/initdb",
-    url: "postgresql://app:08e8ada6de0d2fcadc7e6ba06bb0f2539b428f38f1738ea6@127.0.0.1:63180/app",
-  },
-  cache: {
-    program: "/usr/bin/redis-server",
-    url: "redis://:48a448b7117da6ae216165f7f298590468f707476c08e948@127.0.0.1:63182/0",
-  },
-} as const
-type Name = keyof typeof recorded
+const programs = { db: "/usr/lib/postgresql/15/bin/initdb", cache: "/usr/bin/redis-server" } as const
+type Name = keyof typeof programs
 
-const canRun = (name: Name): boolean => has("xz") && existsSync(recorded[name].program)
+const recordings = [
+  {
+    format: 6,
+    urls: {
+      db: "postgresql://app:08e8ada6de0d2fcadc7e6ba06bb0f2539b428f38f1738ea6@127.0.0.1:63180/app",
+      cache: "redis://:48a448b7117da6ae216165f7f298590468f707476c08e948@127.0.0.1:63182/0",
+    },
+  },
+  {
+    format: 7,
+    urls: {
+      db: "postgresql://app:c0849309857db7cf5a153f7205548bcab31af7d97c72e23e@127.0.0.1:62590/app",
+      cache: "redis://:106a7e99aac1975dce7517fb752af8316e0d0c69a8cc5b2f@127.0.0.1:62592/0",
+    },
+  },
+] as const
+
+const canRun = (name: Name): boolean => has("xz") && existsSync(programs[name])
 
 const output = (program: string, ...args: readonly string[]): string =>
   execFileSync(program, args, {
@@ -54,18 +62,20 @@ const notesIn: Readonly<Record<Name, (url: string) => string>> = {
 }
 const notes: Readonly<Record<Name, string>> = { db: "one\nthree", cache: "one\ntwo\nthree" }
 
-describe("format 6", { timeout }, () => {
+describe.each(recordings)("format $format", { timeout }, ({ format, urls }) => {
+  const key = `a-key-that-protects-only-the-fixture-of-format-${format}`
+
   for (const name of ["db", "cache"] as const)
     it.skipIf(!canRun(name))(`has a service ${name} that starts with its data, port and login`, async () => {
-      const url = await startRecorded(name)
-      expect(url).toBe(recorded[name].url)
+      const url = await startRecorded(format, name)
+      expect(url).toBe(urls[name])
       expect(notesIn[name](url)).toBe(notes[name])
       expect(() => notesIn[name](url.replace("@", "0@"))).toThrow()
     })
 
   it.skipIf(!canRun("db"))("has a snapshot that is restored in place", async () => {
-    const url = await startRecorded("db")
-    const server = new DataServer(unpack("snapshots"))
+    const url = await startRecorded(format, "db")
+    const server = new DataServer(unpack(format, "snapshots"))
     renameSync(join(server.dir, "snapshots/papi"), join(server.dir, "snapshots/shop"))
     server.variables = { DATABASE_URL: url }
     new DatabaseSync(server.file).close()
@@ -82,7 +92,7 @@ describe("format 6", { timeout }, () => {
   it.skipIf(!(canRun("db") && canRun("cache") && !spawnSync("restic", ["version"]).error))(
     "has a backup from which a whole server is recovered",
     async () => {
-      const folder = unpack("restic")
+      const folder = unpack(format, "restic")
       const [dir, keyFile] = [join(folder, "server"), join(folder, "recovery-key")]
       mkdirSync(dir, { mode: 0o711 })
       writeFileSync(keyFile, `export RESTIC_REPOSITORY='${folder}/restic'\nexport RESTIC_PASSWORD='${key}'\n`)
@@ -102,7 +112,7 @@ describe("format 6", { timeout }, () => {
       const urlOf = await startServices(join(dir, "agent"))
       for (const name of ["db", "cache"] as const) {
         const url = await urlOf(name)
-        expect(new URL(url).password).toBe(new URL(recorded[name].url).password)
+        expect(new URL(url).password).toBe(new URL(urls[name]).password)
         expect(notesIn[name](url)).toBe(notes[name])
       }
 
@@ -123,16 +133,16 @@ describe("format 6", { timeout }, () => {
 })
 
 /** Under root, the files keep their recorded owners. */
-function unpack(archive: string, ...members: readonly string[]): string {
+function unpack(format: number, archive: string, ...members: readonly string[]): string {
   const folder = testFolder()
   chmodSync(folder, 0o711)
-  const file = join(import.meta.dirname, `../fixtures/format-6/${archive}.tar.xz`)
+  const file = join(import.meta.dirname, `../fixtures/format-${format}/${archive}.tar.xz`)
   execFileSync("tar", ["--numeric-owner", "-xpJf", file, "-C", folder, ...members])
   return folder
 }
 
-async function startRecorded(name: Name): Promise<string> {
-  const urlOf = await startServices(unpack("services", `services/papi/production/${name}`))
+async function startRecorded(format: number, name: Name): Promise<string> {
+  const urlOf = await startServices(unpack(format, "services", `services/papi/production/${name}`))
   return urlOf(name)
 }
 

@@ -15,14 +15,14 @@ import { aesSealer } from "../../src/providers/sealer/aes.ts"
 import { openStore } from "../../src/store/store.ts"
 import { testFolder } from "../../src/testing/folders.ts"
 
-// Written under traffic by 73b371d, a87d8e2, 42252ea, ebfbc7d9 and cdf99f51 (formats 2 to 6): two good releases and
-// a rollback.
+// Written under traffic by 73b371d, a87d8e2, 42252ea, ebfbc7d9, cdf99f51 and 011670fa (formats 2 to 7): two good
+// releases and a rollback.
 const fixture = (format: number, name: string) =>
   gunzipSync(readFileSync(new URL(`../fixtures/format-${format}/${name}.gz`, import.meta.url)))
 // Format 3 adds a secret, release commands, scaling, maintenance and a one-off command; format 4 has rehearsals and
 // early ends; format 5 has a halted migration, snapshots, both kinds of restore and a queued fourth rollout.
-// Format 6, from record-format.ts, has services, a bridge, a restore in place, a new source and two renames.
-const backupRows: Record<number, number> = { 2: 144, 3: 288, 4: 1_118, 5: 298, 6: 456 }
+// Formats 6 and 7, from record-format.ts, have services, a bridge, a restore in place, a new source and two renames.
+const backupRows: Record<number, number> = { 2: 144, 3: 288, 4: 1_118, 5: 298, 6: 456, 7: 471 }
 const clock = { now: () => 1_800_000_000_000, mono: () => 0, sleep: async () => {} }
 
 async function open(kind: string, format: number) {
@@ -50,6 +50,8 @@ it.each([
   ["backup", 5],
   ["data folder", 6],
   ["backup", 6],
+  ["data folder", 7],
+  ["backup", 7],
 ])("a %s of store format %i opens, and its rollouts verify and replay", async (kind, format) => {
   const { store, events, state } = await open(kind, format)
   const rollouts = Object.values(state.rollouts).slice(0, 3)
@@ -85,6 +87,8 @@ it.each([
   ["backup", 5],
   ["data folder", 6],
   ["backup", 6],
+  ["data folder", 7],
+  ["backup", 7],
 ])("a %s of store format %i keeps its scale and its secret", async (kind, format) => {
   const { events, state } = await open(kind, format)
   expect(appView(state, events.length, [], 0).regions).toMatchObject([{ ready: 3, size: 3 }])
@@ -115,17 +119,22 @@ it.each(["data folder", "backup"])(
   },
 )
 
-it.each(["data folder", "backup"])(
-  "a %s of store format 6 keeps its services, bridge, restore, source and names",
-  async (kind) => {
-    const { state } = await open(kind, 6)
+it.each([
+  ["data folder", 6, 1_799_034_055_042],
+  ["backup", 6, 1_799_034_055_042],
+  ["data folder", 7, 1_799_554_807_629],
+  ["backup", 7, 1_799_554_807_629],
+])(
+  "a %s of store format %i keeps its services, bridge, restore, source and names",
+  async (kind, format, appliedAt) => {
+    const { state } = await open(kind, format)
     const ready = { region: "production", server: "local", hasData: true, report: { state: "ready" } }
     expect(state.services?.toSorted((a, b) => a.name.localeCompare(b.name))).toMatchObject([
       {
         ...ready,
         name: "cache",
         definition: { engine: "redis", args: ["--maxmemory", "5mb"] },
-        appliedAt: 1_799_034_055_042,
+        appliedAt,
       },
       { ...ready, name: "db", definition: { engine: "postgresql" }, appliedAt: 0 },
     ])

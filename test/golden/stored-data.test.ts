@@ -31,6 +31,7 @@ describe.each([
   [4, "42252ea"],
   [5, "ebfbc7d9"],
   [6, "cdf99f51"],
+  [7, "011670fa"],
 ])("store format %i, written by %s", (format) => {
   const file = new URL(`../fixtures/format-${format}/backup.jsonl.gz`, import.meta.url)
   const golden = gunzipSync(readFileSync(file)).toString().trimEnd().split("\n")

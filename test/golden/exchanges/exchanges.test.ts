@@ -131,19 +131,22 @@ describe.each(releasedCommits)("the recordings of %s", (commit) => {
   })
 })
 
-it("the recordings of cdf99f51 include services, protection checks and a tested backup", () => {
-  const accepted = exchangesOf("cdf99f51").filter(({ status }) => status === 200)
-  expect(accepted.map(endpointOf)).toEqual(
-    expect.arrayContaining(["POST /v1/apply-service", "POST /v1/check-protection"]),
-  )
-  const observations = accepted.filter(({ endpoint }) => endpoint === "POST /v1/observe")
-  expect(observations.map(({ response }) => parsed(response))).toContainEqual(
-    expect.objectContaining({
-      services: [expect.objectContaining({ state: "ready" }), expect.objectContaining({ state: "ready" })],
-      backups: expect.objectContaining({ restored: { papi: expect.any(Number) } }),
-    }),
-  )
-})
+it.each(["cdf99f51", "011670fa"])(
+  "the recordings of %s include services, protection checks and a tested backup",
+  (commit) => {
+    const accepted = exchangesOf(commit).filter(({ status }) => status === 200)
+    expect(accepted.map(endpointOf)).toEqual(
+      expect.arrayContaining(["POST /v1/apply-service", "POST /v1/check-protection"]),
+    )
+    const observations = accepted.filter(({ endpoint }) => endpoint === "POST /v1/observe")
+    expect(observations.map(({ response }) => parsed(response))).toContainEqual(
+      expect.objectContaining({
+        services: [expect.objectContaining({ state: "ready" }), expect.objectContaining({ state: "ready" })],
+        backups: expect.objectContaining({ restored: { papi: expect.any(Number) } }),
+      }),
+    )
+  },
+)
 
 function folder(): string {
   const dir = mkdtempSync(join(tmpdir(), "exchanges-"))

@@ -1,7 +1,15 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 
-export const releasedCommits = ["9769001", "73b371d", "a87d8e2", "42252ea", "ebfbc7d9", "cdf99f51"] as const
+export const releasedCommits = [
+  "9769001",
+  "73b371d",
+  "a87d8e2",
+  "42252ea",
+  "ebfbc7d9",
+  "cdf99f51",
+  "011670fa",
+] as const
 
 /** One request and its response, with both bodies as they were sent. Archives are recorded as empty. */
 export type Exchange = {

@@ -3,6 +3,7 @@ import { lastWeight } from "../../src/core/instances/schedule.ts"
 import { needsPause } from "../../src/core/model/bridge.ts"
 import { commitOf, noConfiguration, sameValues } from "../../src/core/model/configuration.ts"
 import { isIrreversible } from "../../src/core/releases/data-barrier.ts"
+import { crashCount } from "../../src/core/state/crashes.ts"
 import { isReplacingData } from "../../src/core/state/data-jobs.ts"
 import { originalOf } from "../../src/core/state/places.ts"
 import { web } from "../../src/core/state/process-types.ts"
@@ -351,7 +352,7 @@ export class AppendRules {
           !worse &&
           (decision.action === "halt" ||
             (decision.action === "rollback" &&
-              (rollout?.crashes ?? 0) === 0 &&
+              crashCount(rollout) === 0 &&
               !this.#injects("instance-flap") &&
               !this.#injects("instance-hang")))
         )

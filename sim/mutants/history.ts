@@ -16,8 +16,8 @@ export const historyMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/evolve/evolve-crashes.ts", {
     "history: the count of crashes starts again after a minute of uptime": [
-      "rounds: [...record.rounds, at]",
-      "rounds: [...(hasWorked ? [] : record.rounds), at]",
+      "[...earlierRounds, at]",
+      "[...(ranStably ? [] : earlierRounds), at]",
       { scenario: "a release crashes every two minutes" },
     ],
   }),

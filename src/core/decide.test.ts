@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { atProd3, newest, served, weights } from "../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy, verdict } from "../testing/core-world.ts"
+import { crashCount } from "./state/crashes.ts"
 
 const ok = verdict("ok", true)
 const worse = verdict("worse", true)
@@ -167,7 +168,7 @@ describe("instances", () => {
     const victim = world.instances("prod3").find((i) => i.pool === rollout().number)
     world.crash(victim?.id ?? "")
     world.settle()
-    expect(rollout().crashes).toBe(1)
+    expect(crashCount(rollout())).toBe(1)
     const ids = Object.keys(world.region("prod3")?.instances ?? {})
     expect(ids).not.toContain(victim?.id)
     expect(weights(world, "prod3")?.[rollout().number]).toBe(25)

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { active, atProd3, newest, oneRegion, served, weights } from "../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy, verdict } from "../testing/core-world.ts"
+import { crashCount } from "./state/crashes.ts"
 import { previewName, routeName } from "./state/input.ts"
 
 const ok = verdict("ok", true)
@@ -115,7 +116,8 @@ describe("pools and traffic", () => {
     world.turn()
     for (const { id, pool } of world.instances("prod3")) if (pool === number) world.crash(id)
     world.settle()
-    expect(world.state.rollouts[number]).toMatchObject({ phase: { name: "rolled-back" }, crashes: 0 })
+    expect(world.state.rollouts[number]).toMatchObject({ phase: { name: "rolled-back" } })
+    expect(crashCount(world.state.rollouts[number])).toBe(0)
   })
 
   it("an instance that is lost with its server is replaced, and is no crash of its release", () => {
@@ -127,7 +129,8 @@ describe("pools and traffic", () => {
       world.turns(4)
     }
     expect(world.events.map(({ event }) => event.type)).toContain("instance-crashed")
-    expect(world.state.rollouts[number]).toMatchObject({ crashes: 0, phase: { name: "shifting" } })
+    expect(world.state.rollouts[number]).toMatchObject({ phase: { name: "shifting" } })
+    expect(crashCount(world.state.rollouts[number])).toBe(0)
     expect(weights(world, "prod3")?.[number]).toBe(25)
   })
 

@@ -1,6 +1,7 @@
 import { evolveBisection } from "./evolve/bisection.ts"
 import { metered } from "./evolve/cost.ts"
 import { buildFailed, buildStarted, built, commitSuperseded } from "./evolve/evolve-builds.ts"
+import { crashed, withCrashesExcused } from "./evolve/evolve-crashes.ts"
 import { evolveDeclarations } from "./evolve/evolve-declarations.ts"
 import { displaced, reinstated, tookOver, withoutDisplaced } from "./evolve/evolve-displacement.ts"
 import { evolveDrill } from "./evolve/evolve-drill.ts"
@@ -12,7 +13,7 @@ import { evolveLostArtifacts, withoutFailedRecovery } from "./evolve/evolve-lost
 import { evolveMigrationStep } from "./evolve/evolve-migration-steps.ts"
 import { evolveMigrationTrial, evolveSnapshotRestore } from "./evolve/evolve-migration-trial.ts"
 import { openedBy, previewProtected, protectedBy, withPasswordsKept } from "./evolve/evolve-passwords.ts"
-import { becameReady, crashed, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
+import { becameReady, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
 import { evolveQueueHalt } from "./evolve/evolve-queue-halt.ts"
 import {
   commitOf,
@@ -397,6 +398,8 @@ function happened(app: Application, recorded: Recorded): Application {
       return inInstance(app, event, (instance) => ({ ...instance, state: "unready", unreadyAt: at }))
     case "instance-crashed":
       return evolveDrill(crashed(app, event, at), recorded)
+    case "crashes-excused":
+      return inPool(app, event.rollout, (pool) => withCrashesExcused(pool, at))
     case "instance-modified":
       return inInstance(app, event, (instance) =>
         event.stays
@@ -496,7 +499,6 @@ function queued(
       : { purpose: "restore", origin: event.restores }),
     ...(event.scale ? { scale: event.scale } : {}),
     approval: undefined,
-    crashes: 0,
     evaluations: 0,
     lastEvaluation: undefined,
   }

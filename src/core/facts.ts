@@ -7,8 +7,10 @@ import { isSameArtifact } from "./evolve/evolve-builds.ts"
 import { analyzed } from "./external/analyses.ts"
 import { rollbackHookEnded } from "./external/rollback.ts"
 import { hookResponded } from "./hooks/hooks.ts"
+import { recordCrash } from "./instances/crash-blame.ts"
 import { trimAfterReturn } from "./instances/instances.ts"
 import { freeConnectionsFor } from "./instances/kept-pools.ts"
+import { lostExit } from "./instances/lost-exit.ts"
 import { observeGroups, restarted, scaledIn } from "./instances/observe-groups.ts"
 import { allWell, followServers, isLost } from "./instances/servers.ts"
 import type { JobId } from "./model/ids.ts"
@@ -287,9 +289,7 @@ function instanceSeen(draft: Draft, region: Region, instance: Instance, found: I
       return lostWithServer(draft, region, instance)
     const exit = scaledIn(draft, region, instance) ??
       found.exit ?? { code: undefined, signal: undefined, because: "exited with an unknown status" }
-    const lost = exit.lost ? { lost: true } : {}
-    draft.conclude({ type: "instance-crashed", ...at, exit, ...lost }, exit.because)
-    return
+    return recordCrash(draft, region, instance, exit)
   }
   if (found.differences.length > 0 && !instance.condemned && !instance.retired)
     modified(draft, region, instance, found.differences)
@@ -350,8 +350,7 @@ function instanceMissing(draft: Draft, region: Region, instance: Instance): void
   if (instance.address === undefined && !instance.group) return
   if (isLost(draft.state, instance.server) && !instance.group) return lostWithServer(draft, region, instance)
   const because = instance.group ? "its platform removed it" : "its server no longer reports it"
-  const exit = scaledIn(draft, region, instance) ?? { code: undefined, signal: undefined, because }
-  draft.conclude({ type: "instance-crashed", ...at, exit, lost: true }, exit.because)
+  recordCrash(draft, region, instance, scaledIn(draft, region, instance) ?? lostExit(because))
 }
 
 /** The server came back without the instance, which says nothing about the release. */

@@ -5,6 +5,7 @@ import type { Draft } from "./evolve/draft.ts"
 import { hooksAfter } from "./hooks/hooks.ts"
 import { freeMemoryForJobs, hasCapacity } from "./instances/capacity.ts"
 import { endCostlyPools } from "./instances/cost-budget.ts"
+import { excuseCrashes } from "./instances/crash-blame.ts"
 import { replaceHungInstances } from "./instances/hung-instances.ts"
 import { keepInstances } from "./instances/instances.ts"
 import { expireKeptPools } from "./instances/kept-pools.ts"
@@ -33,7 +34,6 @@ import { queuedChecks } from "./rollout/queued-checks.ts"
 import { cancelBlockedRecreate, mayRecreate } from "./rollout/recreate.ts"
 import { stopUncheckable } from "./rollout/stand-ins.ts"
 import { leaveWithdrawn } from "./rollout/supersede.ts"
-import { watchWorkers } from "./rollout/workers.ts"
 import type { Region } from "./state/application.ts"
 import { isReplacingData, mustNotWrite } from "./state/data-jobs.ts"
 import { awaitedPassword } from "./state/passwords.ts"
@@ -59,9 +59,11 @@ const regionRules: readonly RegionRule[] = [
   beginRestore,
   restoreWhileStopped,
   limitSuspicions,
+  excuseCrashes,
   stopUncheckable,
+  ...[gates, followMaintenance, followOutage].map(onActive),
   watchCrashes,
-  ...[gates, followMaintenance, followOutage, watchWorkers, cancelBlockedRecreate, progress].map(onActive),
+  ...[cancelBlockedRecreate, progress].map(onActive),
   endCostlyPools,
   expireKeptPools,
   freeMemoryForJobs,

@@ -47,7 +47,7 @@ describe.concurrent("with the file that init writes and no users", { timeout: 30
     onTestFinished(async () => void (await cluster.close()), 120_000)
     const { good } = await deploy(cluster, { "web.cjs": web }, { "web.cjs": web + crash })
     expect(await afterLock(cluster)).toEqual({
-      because: expect.stringMatching(/its instances have crashed in 3 rounds .*a small mistake/),
+      because: expect.stringMatching(/its instances crashed in 3 rounds .*a small mistake/),
       live: good,
     })
   })
@@ -70,7 +70,7 @@ describe.concurrent("with the file that init writes and no users", { timeout: 30
         { "worker.cjs": idle + crash },
       )
       expect(await afterLock(cluster)).toEqual({
-        because: expect.stringMatching(/process worker (has )?crashed (in 3 rounds|3 times)/),
+        because: expect.stringMatching(/process worker crashed in 3 rounds/),
         live: good,
       })
     },

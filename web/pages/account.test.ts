@@ -4,6 +4,7 @@ import { printRollout } from "../../src/cli/print.ts"
 import type { Gap, Hint } from "../../src/core/model/finding.ts"
 import type { DifferingPath, Verdict } from "../../src/core/model/verdict.ts"
 import { emptied, tried, trying } from "../../src/core/rollout/migration.fixture.ts"
+import { crashCount } from "../../src/core/state/crashes.ts"
 import { notificationsFor } from "../../src/engine/notifications.ts"
 import { oneRegion } from "../../src/testing/core-scenarios.ts"
 import { CoreWorld, verdict } from "../../src/testing/core-world.ts"
@@ -130,7 +131,7 @@ it("after a failed rehearsal, why gives the reason once and does not suggest its
 it("a crashing canary is rolled back for its crashes, not for missing monitoring", () => {
   const world = secondRelease()
   const { why } = surfaces(world, () => {
-    while ((world.state.rollouts[2]?.crashes ?? 0) < 2) {
+    while (crashCount(world.state.rollouts[2]) < 2) {
       for (const { id, release } of world.instances("prod")) if (release.startsWith("b")) world.crash(id)
       world.settle()
       world.now += 5_000

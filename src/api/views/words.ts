@@ -313,6 +313,8 @@ export function titleOf(event: Event): string {
       if (event.restarts !== undefined && event.lost)
         return `Instance ${event.instance} was restarted with its machine`
       return `Instance ${event.instance} ${event.lost ? "was lost" : "crashed"}`
+    case "crashes-excused":
+      return "Its latest crashes do not count against the release"
     case "instance-modified":
       return modifiedInWords(event)
     case "instance-condemned":

@@ -2,12 +2,10 @@ import { autonomyOf } from "../decision/autonomy.ts"
 import { actionFor } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import type { DecisionTable } from "../model/policy.ts"
-import { hasCrashedRepeatedly } from "../releases/usual-crashes.ts"
+import { suspectedCrashes } from "../releases/crash-rule.ts"
 import { errorVerdict, escapeFailingBaseline } from "../rollout/failing-baseline.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
 import { isOverruled, overruledRules } from "../rollout/overruled.ts"
-import { web } from "../state/process-types.ts"
-import { stableAfter } from "../state/restarts.ts"
 import type { Decision } from "../state/rollout.ts"
 import { enoughEvidence } from "../state/rollout.ts"
 import { isExperimenting } from "../state/suspicion.ts"
@@ -106,10 +104,8 @@ function describeFailingInstances(
   draft: Draft,
   { rollout, fact: { refusing = [] } }: Check,
 ): string | undefined {
-  const baselineCrash = draft.rollout(rollout.from ?? 0)?.restarts?.[web]
-  const crashesAlone = !baselineCrash || draft.at - baselineCrash.at >= stableAfter
-  if (rollout.crashes >= 2 && crashesAlone && hasCrashedRepeatedly(draft.state, rollout))
-    return `its instances crashed ${rollout.crashes} times${rollout.crashed === undefined ? "" : `: ${rollout.crashed}`}`
+  const crashes = suspectedCrashes(draft.state, rollout, draft.at)
+  if (crashes !== undefined) return crashes
   const instances = Object.values(draft.region(rollout.region)?.instances ?? {}).filter(
     ({ retired, process }) => !retired && process === undefined,
   )

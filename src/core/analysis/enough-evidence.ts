@@ -7,6 +7,7 @@ import { thresholds } from "../model/thresholds.ts"
 import type { Duration } from "../model/time.ts"
 import { type Verdict, worthWaiting } from "../model/verdict.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
+import { crashesOf } from "../state/crashes.ts"
 import type { AnalysisFact, StageTraffic } from "../state/input.ts"
 import { endsEarly, type Rollout, type Underway, type Window } from "../state/rollout.ts"
 import { harmBudget } from "./harm-budget.ts"
@@ -67,12 +68,13 @@ export function hintsOf(
   { verdicts, hints = [], regionErrors }: AnalysisFact,
 ): readonly Hint[] {
   const errors = errorVerdict(rollout, verdicts)
-  const { crashes, crashed = "no reason is known", region } = rollout
+  const { region } = rollout
+  const crashes = crashesOf(rollout)
   const all = [...hints]
-  if (crashes > 0)
+  if (crashes?.count)
     all.push({
       signal: crashesName,
-      because: `${countOfNoun(crashes, "instance")} crashed, the last one: ${crashed}`,
+      because: `${countOfNoun(crashes.count, "instance")} crashed, the last one: ${crashes.latest.because}`,
     })
   if (errors && failsMore(errors)) all.push({ signal: errors.metric, because: errors.because })
   if (regionErrors !== undefined && !isWayOut(errors))

@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest"
 import { served } from "../../testing/core-scenarios.ts"
 import { type CoreWorld, papiPolicy } from "../../testing/core-world.ts"
 import type { DrillPolicy } from "../model/policy.ts"
+import { crashCount } from "../state/crashes.ts"
 
 const hour = 3_600_000
 const day = 24 * hour
@@ -53,7 +54,7 @@ describe("a drill", () => {
         .filter((id) => id.includes("-d1-")),
     ).toEqual([])
     expect(users(world)).toEqual(before)
-    expect(Object.values(world.state.rollouts).map(({ crashes }) => crashes)).toEqual([0, 0, 0, 0])
+    expect(Object.values(world.state.rollouts).map((rollout) => crashCount(rollout))).toEqual([0, 0, 0, 0])
   })
 
   it("fails when its tests fail, when its instances crash, or when they never get healthy", () => {

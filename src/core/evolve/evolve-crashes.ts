@@ -1,134 +1,98 @@
 import { mapValues } from "../model/map-values.ts"
 import { thresholds } from "../model/thresholds.ts"
-import type { Duration, Instant } from "../model/time.ts"
-import type { Application, Instance, Region } from "../state/application.ts"
-import { type CrashRecord, keptRounds, noCrashes } from "../state/crashes.ts"
-import type { Exit } from "../state/events.ts"
-import { wantedPools } from "../state/places.ts"
-import { ofType, typeOf, web } from "../state/process-types.ts"
-import { stableAfter } from "../state/restarts.ts"
+import type { Instant } from "../model/time.ts"
+import type { Application, Instance } from "../state/application.ts"
+import {
+  type CrashRecord,
+  crashesOf,
+  isOrderly,
+  keptRounds,
+  lastRunOf,
+  stableAfter,
+} from "../state/crashes.ts"
+import type { Event } from "../state/events.ts"
+import { originalOf } from "../state/places.ts"
+import { typeOf, web } from "../state/process-types.ts"
+import { withFailedReplacement } from "../state/replacements.ts"
 import type { Rollout } from "../state/rollout.ts"
-import type { ServiceEvent } from "../state/services.ts"
-import { inPool } from "./update.ts"
+import { inInstance, inPool } from "./update.ts"
 
 const { coincidence } = thresholds.crashes
 
-/** Instances that crash within this time have one cause, and a worker that ends sooner has done no work. */
-const moment: Duration = 10_000
+type Crashed = Extract<Event, { type: "instance-crashed" }>
 
-/** Adds a crash to its pool's record. `region` and `instance` are from before the crash. */
-export function withCrashRecorded(
-  app: Application,
-  region: Region,
-  instance: Instance,
-  exit: Exit,
-  at: Instant,
-): Application {
-  const pool = app.rollouts[instance.pool]
-  if (!pool || (region.maintenance && pool.hadTraffic)) return app
-  const type = typeOf(instance)
-  const before = ofType(pool.crashRecords, type) ?? noCrashes
-  const crash = crashOf(instance, exit, at)
-  const isWorker = type !== web || Boolean(pool.policy.run.health.runs)
-  if (isWorker && crash.isOnPurpose && crash.uptime >= moment) return app
-  const isExplained = isServiceFailing(app, region, at) || hasJustCrashed(app.rollouts[pool.from ?? 0], at)
-  const record = withCrash(before, crash, isExplained)
-  const next = inPool(app, pool.number, (rollout) => ({
-    ...rollout,
-    crashRecords: { ...rollout.crashRecords, [type]: record },
-  }))
-  // A release that has worked and then cannot start lacks a dependency, which its other processes need too.
-  if (!crash.wasHealthy && type === web)
-    return inRecords(next, pool.number, (known) => ({ ...known, rounds: earlier(known.rounds, at) }))
-  if (record.latestRound === before.latestRound) return next
-  // The crash stays in the record of the older release, with which the newer one is compared.
-  const successor = [region.stable, region.active].find((one = 0) => app.rollouts[one]?.from === pool.number)
-  return successor === undefined ? next : inRecords(next, successor, (known) => explained(known, at))
-}
-
-/** An application often notices a service's failure before the agent does. */
-export function withServiceFailure(app: Application, event: ServiceEvent, at: Instant): Application {
-  if (event.type !== "service-reported" || event.report.state === "ready") return app
+export function crashed(app: Application, event: Crashed, at: Instant): Application {
+  const { because, code } = event.exit
+  const ended = inInstance(app, event, (instance) =>
+    event.restarts === undefined
+      ? {
+          ...instance,
+          state: "ended",
+          retired: instance.retired ?? { at, because: `${event.lost ? "lost" : "crashed"}: ${because}` },
+        }
+      : { ...instance, restarts: event.restarts, restartedAt: at },
+  )
   const region = app.regions.find(({ name }) => name === event.region)
-  return (region ? wantedPools(region) : []).reduce(
-    (state, pool) => inRecords(state, pool, (record) => explained(record, at)),
-    app,
-  )
+  const instance = region?.instances[event.instance]
+  if (!region || !instance || event.lost || event.blame === "nobody") return ended
+  // A replacement that cannot start points to a dependency, and does not count against the release.
+  if (originalOf(region, instance)) return inPool(ended, instance.pool, withFailedReplacement)
+  const type = typeOf(instance)
+  // Earlier versions stored no blame for a worker that ended on purpose.
+  if (!event.blame && type !== web && code === 0 && instance.state === "ready") return ended
+  return inPool(ended, instance.pool, (pool) => {
+    const record = withCrash(crashesOf(pool, type), instance, event, at)
+    const next = { ...pool, crashes: { ...pool.crashes, [type]: record } }
+    // If the web process cannot start again, the incident goes on, and is judged as a crash loop instead of a round.
+    const isUnableToStart = type === web && !lastRunOf(instance).wasHealthy
+    return isUnableToStart ? inRecords(next, (one) => withoutRecentRounds(one, at)) : next
+  })
 }
 
-type Crash = {
-  readonly at: Instant
-  readonly startedAt: Instant
-  readonly uptime: Duration
-  readonly wasHealthy: boolean
-  readonly isOnPurpose: boolean
-  readonly example: CrashRecord["example"]
-}
-
-function crashOf({ id, state, requestedAt, restartedAt }: Instance, exit: Exit, at: Instant): Crash {
-  const startedAt = restartedAt ?? requestedAt
-  // A member that its platform restarts in place is unready, not starting, until it is healthy again.
-  const wasHealthy = restartedAt === undefined ? state !== "starting" : state === "ready"
+function withCrash(
+  before: CrashRecord | undefined,
+  instance: Instance,
+  { exit, blame }: Crashed,
+  at: Instant,
+): CrashRecord {
+  const { count = 0, consecutive = 0, failedStarts = 0, hasWorked = false } = before ?? {}
+  const { rounds: earlierRounds = [], latestRound } = before ?? {}
+  const { startedAt, wasHealthy } = lastRunOf(instance)
+  const ranStably = wasHealthy && at - startedAt >= stableAfter
+  // A release that has never run stably cannot meet the usual condition, so time alone separates its rounds.
+  const isNewIncident =
+    latestRound === undefined ||
+    (startedAt >= latestRound && (ranStably || (!hasWorked && at - latestRound >= coincidence)))
+  const beginsRound = isNewIncident && wasHealthy && !isOrderly(exit)
+  const isBlamed = blame === "release" || blame === undefined
+  const { since = at, crashes = 0, hasRelapsed = false } = (ranStably ? undefined : before?.series) ?? {}
+  const series = {
+    since,
+    crashes: crashes + 1,
+    hasRelapsed: hasRelapsed || (crashes > 0 && startedAt >= since),
+  }
   return {
-    at,
-    startedAt,
-    uptime: at - startedAt,
-    wasHealthy,
-    isOnPurpose: wasHealthy && (exit.code === 0 || wasAskedToStop(exit)),
-    example: { instance: id, because: exit.because },
+    count: count + Number(blame !== "server"),
+    latest: { at, instance: instance.id, because: exit.because, blame },
+    consecutive: ranStably ? 1 : consecutive + 1,
+    failedStarts: failedStarts + Number(instance.state === "starting"),
+    hasWorked: hasWorked || ranStably,
+    series: isBlamed ? series : undefined,
+    rounds: beginsRound && isBlamed ? [...earlierRounds, at].slice(-keptRounds) : earlierRounds,
+    latestRound: beginsRound ? at : latestRound,
   }
 }
 
-/** Shells and container engines report SIGTERM as the exit code 143. */
-const wasAskedToStop = ({ code, signal }: Exit): boolean => signal === "SIGTERM" || code === 143
+export const withCrashesExcused = (pool: Rollout, at: Instant): Rollout =>
+  inRecords(pool, (record) => ({ ...withoutRecentRounds(record, at), series: undefined }))
 
-function withCrash(record: CrashRecord, crash: Crash, isExplained: boolean): CrashRecord {
-  const { at, startedAt, wasHealthy, example } = crash
-  const hasWorked = wasHealthy && crash.uptime >= stableAfter
-  const { latestRound = 0 } = record
-  const isRecurrence =
-    startedAt >= latestRound && (hasWorked || (!record.hasWorked && at - latestRound >= coincidence))
-  const beginsRound = wasHealthy && !crash.isOnPurpose && (isRecurrence || record.latestRound === undefined)
-  const latest = record.recent.at(-1)
-  const isSimultaneous = latest !== undefined && startedAt < latest && at - latest < moment
-  return {
-    ...record,
-    hasWorked: record.hasWorked || hasWorked,
-    ...(beginsRound && { latestRound: at }),
-    ...(beginsRound && !isExplained && { rounds: [...record.rounds, at].slice(-keptRounds), example }),
-    ...(!isSimultaneous && !isExplained && { recent: [...record.recent, at].slice(-3) }),
-  }
-}
+export const withCrashesForgotten = (pool: Rollout): Rollout =>
+  inRecords(pool, (record) => ({ ...record, count: 0, series: undefined }))
 
-/** Whether a service that has worked is down, or has only just returned. */
-const isServiceFailing = ({ services = [] }: Application, { name }: Region, at: Instant): boolean =>
-  services.some(
-    ({ region, isRetired, hasData, report }) =>
-      region === name &&
-      !isRetired &&
-      hasData &&
-      report !== undefined &&
-      (report.state !== "ready" || at - report.at < coincidence),
-  )
-
-/** A pool that cannot start at all keeps failing, whatever its dependencies do. */
-const hasJustCrashed = (pool: Rollout | undefined, at: Instant): boolean =>
-  Object.values(pool?.restarts ?? {}).some((latest) => !latest.failedStarts && at - latest.at < coincidence)
-
-const earlier = (times: readonly Instant[], at: Instant): readonly Instant[] =>
-  times.filter((time) => at - time >= coincidence)
-
-const explained = (record: CrashRecord, at: Instant): CrashRecord => ({
+const withoutRecentRounds = (record: CrashRecord, at: Instant): CrashRecord => ({
   ...record,
-  rounds: earlier(record.rounds, at),
-  recent: earlier(record.recent, at),
+  rounds: record.rounds.filter((start) => at - start >= coincidence),
 })
 
-const inRecords = (
-  app: Application,
-  pool: Rollout["number"],
-  change: (record: CrashRecord) => CrashRecord,
-): Application =>
-  inPool(app, pool, (rollout) =>
-    rollout.crashRecords ? { ...rollout, crashRecords: mapValues(rollout.crashRecords, change) } : rollout,
-  )
+const inRecords = (pool: Rollout, change: (record: CrashRecord) => CrashRecord): Rollout =>
+  pool.crashes ? { ...pool, crashes: mapValues(pool.crashes, change) } : pool

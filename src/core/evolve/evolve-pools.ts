@@ -1,57 +1,14 @@
 import type { InstanceId } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
+import { crashesOf } from "../state/crashes.ts"
 import type { Event } from "../state/events.ts"
-import { originalOf, poolOf, poolsIn } from "../state/places.ts"
-import { ofType, typeOf, web } from "../state/process-types.ts"
-import { withFailedReplacement, withReplacement } from "../state/replacements.ts"
-import { stableAfter } from "../state/restarts.ts"
+import { poolOf, poolsIn } from "../state/places.ts"
+import { typeOf, web } from "../state/process-types.ts"
+import { withReplacement } from "../state/replacements.ts"
 import { regionPolicy } from "../state/rollout.ts"
-import { withCrashRecorded } from "./evolve-crashes.ts"
 import { withoutDisplaced } from "./evolve-displacement.ts"
 import { inInstance, inPool, inRegion } from "./update.ts"
-
-export function crashed(
-  app: Application,
-  event: Extract<Event, { type: "instance-crashed" }>,
-  at: Instant,
-): Application {
-  const { because, code } = event.exit
-  const ended = inInstance(app, event, (instance) =>
-    event.restarts === undefined
-      ? {
-          ...instance,
-          state: "ended",
-          retired: instance.retired ?? { at, because: `${event.lost ? "lost" : "crashed"}: ${because}` },
-        }
-      : { ...instance, restarts: event.restarts, restartedAt: at },
-  )
-  const region = app.regions.find(({ name }) => name === event.region)
-  const instance = region?.instances[event.instance]
-  if (!region || !instance || event.lost) return ended
-  // A replacement that cannot start points to a dependency, and does not count against the release.
-  if (originalOf(region, instance)) return inPool(ended, instance.pool, withFailedReplacement)
-  const type = typeOf(instance)
-  // Many workers exit on purpose after a number of jobs, and expect to be restarted.
-  if (type !== web && code === 0 && instance.state === "ready") return ended
-  return inPool(withCrashRecorded(ended, region, instance, event.exit, at), instance.pool, (rollout) => {
-    const before = ofType(rollout.restarts, type)
-    // Dependencies are often down during maintenance.
-    const counts = !(region.maintenance && rollout.hadTraffic)
-    const total = (before?.total ?? 0) + Number(counts)
-    const hadRun = instance.state !== "starting" && at - instance.requestedAt >= stableAfter
-    const consecutive = hadRun ? 1 : (before?.consecutive ?? 0) + 1
-    const failedStarts = (before?.failedStarts ?? 0) + Number(instance.state === "starting")
-    return {
-      ...rollout,
-      ...(type === web && counts ? { crashes: rollout.crashes + 1, crashed: because } : {}),
-      restarts: {
-        ...rollout.restarts,
-        [type]: { total, consecutive, failedStarts, at, instance: instance.id, because },
-      },
-    }
-  })
-}
 
 export function becameReady(
   app: Application,
@@ -70,10 +27,11 @@ export function becameReady(
   const type = typeOf(instance)
   // The pool can start again.
   return inPool(ready, instance.pool, (rollout) => {
-    const [restarts, { replacements }] = [ofType(rollout.restarts, type), rollout]
+    const record = crashesOf(rollout, type)
+    const { replacements } = rollout
     return {
       ...rollout,
-      ...(restarts && { restarts: { ...rollout.restarts, [type]: { ...restarts, failedStarts: 0 } } }),
+      ...(record && { crashes: { ...rollout.crashes, [type]: { ...record, failedStarts: 0 } } }),
       ...(replacements && type === web && { replacements: { ...replacements, failures: 0 } }),
     }
   })

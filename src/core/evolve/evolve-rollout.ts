@@ -1,7 +1,6 @@
 import { thresholds } from "../model/thresholds.ts"
 import type { Instant } from "../model/time.ts"
 import type { Recorded } from "../state/events.ts"
-import { crashingWorker } from "../state/restarts.ts"
 import {
   type Evaluation,
   enoughEvidence,
@@ -15,6 +14,7 @@ import {
   underway,
   type Window,
 } from "../state/rollout.ts"
+import { withCrashesForgotten } from "./evolve-crashes.ts"
 
 /** The rollout after an event about it. Total: an event that does not fit changes nothing. */
 export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
@@ -166,20 +166,20 @@ function resumed(rollout: Rollout, { at, by }: Recorded, isAfresh: true | undefi
   if (rollout.phase.name !== "holding") return rollout
   const { during: phase, hold } = rollout.phase
   return {
-    ...rollout,
-    ...(isAfresh ? { phase: afresh(phase, at), comparedSince: at } : { phase }),
     // The previous release crashed too, so these crashes say nothing about this one.
-    ...(hold.why === "outage" && { crashes: 0 }),
-    ...(by !== "immunity" && crashingWorker(rollout) ? { workersWaived: true } : {}),
+    ...(hold.why === "outage" ? withCrashesForgotten(rollout) : rollout),
+    ...(isAfresh ? { phase: afresh(phase, at), comparedSince: at } : { phase }),
     ...(by !== "immunity" &&
       isStopped(rollout) &&
-      hasManyRounds(rollout) && { dismissed: [...(rollout.dismissed ?? []), "crashes"] }),
+      hasCrashedOften(rollout) && { dismissed: [...(rollout.dismissed ?? []), "crashes"] }),
   }
 }
 
 /** An operator who continues such a rollout knows of its crashes. */
-const hasManyRounds = ({ crashRecords = {} }: Rollout): boolean =>
-  Object.values(crashRecords).some(({ rounds }) => rounds.length >= thresholds.crashes.rounds)
+const hasCrashedOften = ({ crashes = {} }: Rollout): boolean =>
+  Object.values(crashes).some(
+    ({ rounds, series }) => Math.max(rounds.length, series?.crashes ?? 0) >= thresholds.crashes.rounds,
+  )
 
 /** The same step from its start, with a new window. */
 function afresh(active: Underway, at: Instant): Underway {

@@ -7,7 +7,6 @@ import { builtAtOf } from "../state/newest-release.ts"
 import { servedIn } from "../state/places.ts"
 import { serviceIn } from "../state/service-usage.ts"
 import type { RegionService, ServiceEvent } from "../state/services.ts"
-import { withServiceFailure } from "./evolve-crashes.ts"
 import { withoutMigrationsOf } from "./evolve-migration-trial.ts"
 import { inRegion } from "./update.ts"
 
@@ -17,7 +16,7 @@ export function evolveServices(app: Application, event: ServiceEvent, at: Instan
   const next = evolveService(known, event, at)
   if (!next) return app
   return {
-    ...withNewData(withServiceFailure(app, event, at), event),
+    ...withNewData(app, event),
     services: known ? services.map((one) => (one === known ? next : one)) : [...services, next],
   }
 }

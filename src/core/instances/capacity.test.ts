@@ -3,6 +3,7 @@ import { active, newest, served } from "../../testing/core-scenarios.ts"
 import type { CoreWorld } from "../../testing/core-world.ts"
 import { papiPolicy, regionOf, verdict } from "../../testing/core-world.ts"
 import type { Capacity } from "../model/capacity.ts"
+import { crashCount } from "../state/crashes.ts"
 
 const MB = 1024 ** 2
 
@@ -104,7 +105,7 @@ describe("capacity for a new pool", () => {
       name: "holding",
       hold: { why: "no-capacity", because: "not enough capacity: the server is full", weight: "frozen" },
     })
-    expect([held?.crashes, recorded(world, "instance-crashed")]).toEqual([0, []])
+    expect([crashCount(held), recorded(world, "instance-crashed")]).toEqual([0, []])
     world.faults = {}
     world.limits = instances(5)
     world.settle()
@@ -119,12 +120,12 @@ describe("capacity for a new pool", () => {
     world.crash(first?.id ?? "")
     world.faults = { nothingStarts: true }
     world.turns(2)
-    const crashes = world.state.rollouts[stable]?.crashes
+    const crashes = crashCount(world.state.rollouts[stable])
     for (let i = 0; i < 20; i++) {
       refuse(world)
       world.turn(60_000)
     }
-    expect(world.state.rollouts[stable]?.crashes).toBe(crashes)
+    expect(crashCount(world.state.rollouts[stable])).toBe(crashes)
     world.faults = {}
     world.limits = instances(5)
     world.settle()

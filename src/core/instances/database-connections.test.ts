@@ -1,6 +1,7 @@
 import { expect, it } from "vitest"
 import { newest, oneRegion, release, served } from "../../testing/core-scenarios.ts"
 import { type CoreWorld, papiPolicy } from "../../testing/core-world.ts"
+import { crashCount } from "../state/crashes.ts"
 
 const policy = oneRegion({ run: { ...papiPolicy().run, keep: 2 } })
 
@@ -45,17 +46,18 @@ it("stops the oldest kept pool, and starts again only when it is gone", () => {
   world.dispatch({ type: "tick" }, "immunity")
   expect(world.instances("prod").filter(({ pool, retired }) => pool === 4 && !retired)).toEqual([])
   world.allTheWay()
-  expect(newest(world, "prod")).toMatchObject({ number: 4, crashes: 0, phase: { name: "succeeded" } })
+  expect(newest(world, "prod")).toMatchObject({ number: 4, phase: { name: "succeeded" } })
+  expect(crashCount(newest(world, "prod"))).toBe(0)
 })
 
 it("counts the crash once no kept pool is left", () => {
   const world = withKeptPools()
   for (const _ of [1, 2, 3]) crashNext(world, true)
-  expect([world.region("prod")?.kept, newest(world, "prod").crashes]).toEqual([[], 1])
+  expect([world.region("prod")?.kept, crashCount(newest(world, "prod"))]).toEqual([[], 1])
 })
 
 it("keeps the pools after any other crash", () => {
   const world = withKeptPools()
   crashNext(world, undefined)
-  expect([world.region("prod")?.kept, newest(world, "prod").crashes]).toEqual([[2, 1], 1])
+  expect([world.region("prod")?.kept, crashCount(newest(world, "prod"))]).toEqual([[2, 1], 1])
 })

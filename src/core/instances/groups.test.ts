@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { CoreWorld, comparedWith, papiPolicy, regionOf, verdict } from "../../testing/core-world.ts"
 import { MemoryPlatform } from "../../testing/memory-platform.ts"
+import { crashCount } from "../state/crashes.ts"
 
 const policy = papiPolicy({
   regions: [
@@ -53,7 +54,7 @@ describe("a pool on a platform that manages groups", () => {
     const { world, platform } = inCanary()
     for (const { id } of world.instances("prod").filter(({ pool }) => pool === 2)) platform.evict(id)
     world.settle()
-    expect(world.state.rollouts[2]?.crashes).toBe(0)
+    expect(crashCount(world.state.rollouts[2])).toBe(0)
     const ended = world.events.filter(({ event }) => event.type === "instance-crashed")
     expect(ended.map(({ because }) => because)).toEqual([
       "its platform removed it",
@@ -64,7 +65,7 @@ describe("a pool on a platform that manages groups", () => {
       crashes: { count: 2, exit: { code: 1, signal: undefined, because: "exit 1" } },
     })
     world.settle()
-    expect(world.state.rollouts[2]?.crashes).toBe(2)
+    expect(crashCount(world.state.rollouts[2])).toBe(2)
     expect(world.region("prod")?.instances[member?.id ?? ""]?.retired).toBeUndefined()
   })
 

@@ -2,6 +2,7 @@ import { expect, it } from "vitest"
 import { oneRegion, served } from "../../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy } from "../../testing/core-world.ts"
 import { MemoryPlatform } from "../../testing/memory-platform.ts"
+import { crashCount } from "../state/crashes.ts"
 import { statusOf } from "../status/status.ts"
 
 const idsOf = (world: CoreWorld) => world.instances("prod").map(({ id }) => id)
@@ -40,7 +41,7 @@ it.each([
   }
   for (const id of ids) world.recover(id)
   world.settle()
-  expect([idsOf(world), startsIn(world) - 4, world.state.rollouts[1]?.crashes]).toEqual([ids, starts, 0])
+  expect([idsOf(world), startsIn(world) - 4, crashCount(world.state.rollouts[1])]).toEqual([ids, starts, 0])
 })
 
 it("replaces instances that never reconnect within three minutes of the database's return, kept ones last", () => {
@@ -175,7 +176,7 @@ it.each(["one-at-a-time", "recreate"] as const)(
     expect(statesOf(world)).toEqual(strategy === "recreate" ? ["unready"] : ["unready", "ready"])
     world.recover(ids[0] ?? "")
     world.settle()
-    expect([idsOf(world), world.state.rollouts[1]?.crashes]).toEqual([ids, 0])
+    expect([idsOf(world), crashCount(world.state.rollouts[1])]).toEqual([ids, 0])
     world.fail(ids[0] ?? "", true)
     world.turns(290)
     expect([statesOf(world), idsOf(world).includes(ids[0] ?? "")]).toEqual([["ready"], false])

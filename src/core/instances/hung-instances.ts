@@ -6,6 +6,7 @@ import { originalOf, stableIn, webInstances } from "../state/places.ts"
 import { isSingleton, sizeOf, web } from "../state/process-types.ts"
 import { attemptInterval, nextReplacementAt } from "../state/replacements.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { recordCrash } from "./crash-blame.ts"
 import { requestInstance, retire } from "./instances.ts"
 import { instancesOf, readyCount, stepOf, wantedCount } from "./pool-sizes.ts"
 import { isLeft } from "./servers.ts"
@@ -121,7 +122,7 @@ function requestsTimedOutAt({ rollouts }: Application, { pool, unreadyAt }: Inst
 function countAsCrashed(draft: Draft, region: Region, instance: Instance): void {
   const because = describeFailure(draft, instance)
   const exit = { code: undefined, signal: undefined, because }
-  draft.conclude({ type: "instance-crashed", region: region.name, instance: instance.id, exit }, because)
+  recordCrash(draft, region, instance, exit)
 }
 
 /** A replacement that started without its database may never connect, so it makes way for the next attempt. */

@@ -18,6 +18,7 @@ import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
 import { cannotStart, isBackingOff } from "../state/restarts.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { isShutDown } from "../state/suspicion.ts"
+import { recordCrash } from "./crash-blame.ts"
 import { groupOf, membersOf, restoreCapacity, sizeGroup, usesGroup } from "./groups.ts"
 import { awaitsKeptPool, keptPoolRestartsAt } from "./kept-pools.ts"
 import { instancesOf, leastUsefulFirst, readyCount, stepOf, wantedCount } from "./pool-sizes.ts"
@@ -106,7 +107,7 @@ function giveUpStarting(draft: Draft, region: Region): void {
     if (!draft.responding.has(instance.server)) continue
     const because = `it was not healthy within ${Math.round(deadline / 1_000)}s`
     const exit = { code: undefined, signal: undefined, because }
-    draft.conclude({ type: "instance-crashed", region: region.name, instance: instance.id, exit }, because)
+    recordCrash(draft, region, instance, exit)
   }
 }
 

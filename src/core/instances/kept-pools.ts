@@ -2,6 +2,7 @@ import type { Draft } from "../evolve/draft.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
+import { crashesOf } from "../state/crashes.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { isSingleton, web } from "../state/process-types.ts"
 import { cannotStart } from "../state/restarts.ts"
@@ -29,7 +30,7 @@ export function keptPoolRestartsAt(app: Application, region: Region, rollout: Ro
     stable?.phase.name === "succeeded" &&
     cannotStart(stable, web) &&
     cannotStart(rollout, web)
-  return isWaiting ? (rollout.restarts?.[web]?.at ?? 0) + sharedFailureDelay : undefined
+  return isWaiting ? (crashesOf(rollout)?.latest.at ?? 0) + sharedFailureDelay : undefined
 }
 
 export function expireKeptPools(draft: Draft, region: Region): void {

@@ -3,6 +3,7 @@ import type { Instance, Region } from "../state/application.ts"
 import type { Exit } from "../state/events.ts"
 import type { InstanceFacts, ServerFacts } from "../state/input.ts"
 import { groupsIn } from "../state/places.ts"
+import { recordCrash } from "./crash-blame.ts"
 import { followResize, membersOf } from "./groups.ts"
 import { lostExit } from "./lost-exit.ts"
 import { stepOf } from "./pool-sizes.ts"
@@ -72,11 +73,11 @@ const maxRestarts = 5
 /** Each restart in place counts like a crash, but the instance stays. */
 export function restarted(
   draft: Draft,
-  { name: region }: Region,
-  { id: instance, restarts: known = 0 }: Instance,
+  region: Region,
+  instance: Instance,
   { count, exit }: NonNullable<InstanceFacts["crashes"]>,
 ): void {
-  const lost = exit.lost ? { lost: true } : {}
+  const known = instance.restarts ?? 0
   for (let restarts = Math.max(known, count - maxRestarts) + 1; restarts <= count; restarts++)
-    draft.conclude({ type: "instance-crashed", region, instance, exit, restarts, ...lost }, exit.because)
+    recordCrash(draft, region, instance, exit, restarts)
 }

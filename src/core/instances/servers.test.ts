@@ -3,6 +3,7 @@ import { active } from "../../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
 import { lostAfter } from "../instances/servers.ts"
 import type { RegionPolicy } from "../model/policy.ts"
+import { crashCount } from "../state/crashes.ts"
 import { routeName } from "../state/input.ts"
 
 const ok = verdict("ok", true)
@@ -121,7 +122,7 @@ describe("a region over several servers", () => {
     comeBack(world, "b")
     expect(counts(world).reduce((a, b) => a + b)).toBe(size)
     expect(types(world)).not.toContain("instance-crashed")
-    expect(Object.values(world.state.rollouts).map(({ crashes }) => crashes)).toEqual([0])
+    expect(Object.values(world.state.rollouts).map((rollout) => crashCount(rollout))).toEqual([0])
   })
 
   it("a server that is lost in the middle of a rollout does not fail the release: others carry it, and it succeeds", () => {

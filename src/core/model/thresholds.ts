@@ -305,6 +305,24 @@ export const thresholdTable = {
     ),
   },
   crashes: {
+    failedStarts: threshold(
+      3,
+      "count",
+      "Crashes after which a release that has not served yet, or a worker that has never started, has failed",
+      "A single start can fail by chance.",
+    ),
+    loop: threshold(
+      7,
+      "count",
+      "Crashes in a row, each within a minute of its start, that prove a crash loop",
+      "One job that ends its worker in five retries causes six.",
+    ),
+    loopFor: threshold(
+      minutes(1),
+      "time",
+      "Time for which such a loop must have lasted",
+      "A database restarts sooner.",
+    ),
     rounds: threshold(
       3,
       "count",

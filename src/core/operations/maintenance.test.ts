@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { active, oneRegion, release, running, served, unlockAll } from "../../testing/core-scenarios.ts"
 import { type CoreWorld, verdict } from "../../testing/core-world.ts"
+import { crashCount } from "../state/crashes.ts"
 import type { Event } from "../state/events.ts"
 import type { Command } from "../state/input.ts"
 import { statusOf } from "../status/status.ts"
@@ -12,7 +13,8 @@ it("neither fails nor passes a release, whose analysis starts again afterwards",
   for (const { id } of world.instances("prod")) world.crash(id)
   world.turn(86_400_000)
   world.settle()
-  expect(active(world, "prod")).toMatchObject({ crashes: 0, phase: { hold: { why: "maintenance" } } })
+  expect(active(world, "prod")).toMatchObject({ phase: { hold: { why: "maintenance" } } })
+  expect(crashCount(active(world, "prod"))).toBe(0)
   expect(world.measures()).toEqual([])
   expect(world.routes()[0]?.maintenance).toContain("Back at noon")
   world.dispatch({ type: "end-maintenance", reason: "done" })

@@ -120,7 +120,7 @@ describe("a declined proposal lets the rollout finish on the same evidence", () 
       world.settle()
     }
     judge(world, [ok])
-    for (let i = 0; i < 3; i++) crash()
+    for (let i = 0; i < 20 && !proposed(); i++) crash()
     expect(proposed()).toBe("rollback")
     decline()
     crash()

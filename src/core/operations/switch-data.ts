@@ -1,4 +1,5 @@
 // Takes a region from the storage that a service has to the one that an import or a return to a backup offers.
+
 import type { Draft } from "../evolve/draft.ts"
 import { instanceSpec } from "../instances/instance-spec.ts"
 import { readyCount } from "../instances/pool-sizes.ts"
@@ -7,12 +8,13 @@ import { type JobId, shortCommit } from "../model/ids.ts"
 import { type DataProof, describeOperation, type ServiceFacts } from "../model/services.ts"
 import { awaitedDeclaration, commandsFor } from "../releases/service-changes.ts"
 import type { Application, Region } from "../state/application.ts"
+import { crashesOf } from "../state/crashes.ts"
 import { dataJobs, mustNotWrite } from "../state/data-jobs.ts"
 import { isSwitching, type SwitchingService, switchingService, switchJobOf } from "../state/data-switch.ts"
 import type { Effect } from "../state/effects.ts"
 import type { JobOutcome } from "../state/input.ts"
 import { activeIn, activeRollouts, displacedIn, servedIn } from "../state/places.ts"
-import { ofType, sizeOf, web } from "../state/process-types.ts"
+import { sizeOf, web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { declarationIn, serviceIn } from "../state/service-usage.ts"
 import type { DataSwitch, RegionService } from "../state/services.ts"
@@ -144,7 +146,7 @@ function restart(draft: Draft, service: SwitchingService, message: string): void
   advance(draft, service, { ...service.dataSwitch, step: "starting", message, failedStarts })
 }
 
-const failedStartsOf = (pool: Rollout | undefined): number => ofType(pool?.restarts, web)?.failedStarts ?? 0
+const failedStartsOf = (pool: Rollout | undefined): number => crashesOf(pool)?.failedStarts ?? 0
 
 /** Instances that migrate when they start may collide, and succeed at the next attempt. */
 const startAttempts = 3
@@ -171,7 +173,7 @@ export function followDataSwitch(draft: Draft): void {
   if (readyCount(region, serving, web) > 0) return finish(draft, service)
   if (!isOverdue && failedStartsOf(serving) < failedStarts + size + startAttempts - 1) return
   if (!isInEffect(service)) return finish(draft, service)
-  const crash = failedStartsOf(serving) > failedStarts ? ofType(serving.restarts, web) : undefined
+  const crash = failedStartsOf(serving) > failedStarts ? crashesOf(serving)?.latest : undefined
   const cause = crash ? ` (immunity logs ${crash.instance}): ${crash.because}` : " in time"
   fail(draft, service, `no instance became healthy${cause}`)
 }

@@ -1,5 +1,9 @@
 import { thresholds } from "../model/thresholds.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import type { Application } from "../state/application.ts"
+import { crashesOf, keptRounds } from "../state/crashes.ts"
+import { typesOf } from "../state/process-types.ts"
+import type { Rollout } from "../state/rollout.ts"
 
 const limits = thresholds.crashes
 
@@ -24,6 +28,33 @@ export function recurrenceOf(rounds: readonly Instant[], usual: UsualCrashes): R
     if (isFrequent || isSignificant(repeats, span, usual)) return { rounds: repeats + 1, since, latest }
   }
   return undefined
+}
+
+/**
+ * The record of a process type in the day before a rollout, across the releases that it follows. Crashes of their kept
+ * pools count too, but not their time, because a pool without traffic has fewer reasons to crash.
+ */
+export function usualCrashes(
+  { rollouts, quarantine }: Application,
+  rollout: Rollout,
+  type: string,
+): UsualCrashes {
+  let end = rollout.startedAt ?? rollout.queuedAt
+  const earliest = end - limits.record
+  let [rounds, observed] = [0, 0]
+  for (let older = rollouts[rollout.from ?? 0]; older && end > earliest; older = rollouts[older.from ?? 0]) {
+    if (!typesOf(older.policy).includes(type)) break
+    const own = crashesOf(older, type)?.rounds ?? []
+    const start = Math.max(earliest, older.startedAt ?? end)
+    // A release that was rolled back says nothing about what is usual.
+    if (!quarantine[older.release]) {
+      rounds += own.filter((at) => at >= earliest).length
+      // A full list has lost its oldest rounds.
+      observed += Math.max(0, end - Math.max(start, own.at(-keptRounds) ?? 0))
+    }
+    end = start
+  }
+  return { rounds, observed }
 }
 
 export const isClean = ({ rounds, observed }: UsualCrashes): boolean => rounds * limits.rare <= observed

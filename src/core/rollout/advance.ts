@@ -24,12 +24,9 @@ import { expedite } from "./failing-baseline.ts"
 import { awaitsRollbackBudget, holdRollout } from "./hold.ts"
 import { isRehearsing } from "./rehearsal.ts"
 import { isBehindTheData, skipReleaseCommand, startReleaseCommand } from "./release-command.ts"
-import { rollBack, rollBackAtLast } from "./rollback.ts"
+import { rollBackAtLast } from "./rollback.ts"
 import { failStage } from "./stand-ins.ts"
-import { workersAreReady } from "./workers.ts"
-
-/** Crashes before the first healthy instance after which an attempt fails. */
-const crashesBeforeHealthy = 3
+import { hasUnsteadyWorker, workersAreReady } from "./workers.ts"
 
 /** Advances a rollout as far as its own facts allow; the caller repeats it until nothing follows. */
 export function progress(draft: Draft, rollout: Rollout, region: Region): void {
@@ -93,6 +90,7 @@ function succeed(draft: Draft, rollout: Rollout, because: string): void {
   if (Math.min(observed, targets) < all - 0.01 || !region || !agreed(region)) return
   if (!live(rollout, region).some(({ state }) => state === "ready") || !workersAreReady(rollout, region))
     return
+  if (hasUnsteadyWorker(rollout, draft.at)) return
   const before = addressesOf(draft.state, region)
   reportDataLeftBehind(draft, rollout)
   draft.conclude({ type: "rollout-succeeded", rollout: rollout.number }, because)
@@ -155,10 +153,6 @@ function provision(
   }
   const noCapacity = holdForCapacity(draft, region, rollout.number)
   if (noCapacity) return holdRollout(draft, rollout, noCapacity)
-  if (!rollout.hadTraffic && rollout.crashes >= crashesBeforeHealthy) {
-    const because = `its instances crashed ${rollout.crashes} times before they were healthy${lastCrash(rollout)}`
-    return rollBack(draft, rollout, { because, automatic: true, judged: false })
-  }
   // A rollback may have begun just before its image was missed.
   const release = rollout.purpose === "restore" ? draft.state.releases[rollout.release] : undefined
   const awaitsArtifact = release && serverWithout(draft.state, region, release) !== undefined
@@ -181,8 +175,6 @@ function provision(
     failStage(draft, rollout, "start", because)
   }
 }
-
-const lastCrash = ({ crashed }: Rollout): string => (crashed === undefined ? "" : `: ${crashed}`)
 
 /** Ends a wait for capacity and restarts the deadline. */
 function resumeWithCapacity(draft: Draft, rollout: Rollout, region: Region, during: Underway): void {
@@ -218,10 +210,6 @@ function verify(draft: Draft, rollout: Rollout, phase: Extract<Underway, { name:
   if (failed) {
     const because = failed.because ?? `test ${failed.name} failed`
     return failStage(draft, rollout, "test", because)
-  }
-  if (!rollout.hadTraffic && rollout.crashes >= crashesBeforeHealthy) {
-    const because = `its instances crashed ${rollout.crashes} times while it was tested${lastCrash(rollout)}`
-    return rollBack(draft, rollout, { because, automatic: true, judged: false })
   }
   if (phase.tests.some((test) => test.passed === undefined) || isRehearsing(draft.state, rollout)) return
   const { mirror } = regionPolicy(rollout)

@@ -4,6 +4,7 @@ import { lastWeight } from "../instances/schedule.ts"
 import { featuresOf } from "../model/routers.ts"
 import type { Duration } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
+import { crashCount, crashesOf } from "../state/crashes.ts"
 import { webInstances } from "../state/places.ts"
 import { allTraffic, type Decision, type Rollout, regionPolicy, underway } from "../state/rollout.ts"
 
@@ -36,7 +37,7 @@ export function escapeFailingBaseline(
   if (
     !canary ||
     !sharesWithBaseline(rollout) ||
-    rollout.crashes > 0 ||
+    crashCount(rollout) > 0 ||
     verdicts.some(({ kind }) => kind === "worse")
   )
     return undefined
@@ -76,7 +77,7 @@ function sharesWithBaseline({ phase, schedule, purpose }: Rollout): boolean {
 /** The baseline keeps crashing, so the canary has already taken over all requests. */
 function baselineIsGone(draft: Draft, { region, from = 0, number }: Rollout): boolean {
   const weights = draft.region(region)?.weights ?? {}
-  const crashes = draft.rollout(from)?.restarts?.web?.consecutive ?? 0
+  const crashes = crashesOf(draft.rollout(from))?.consecutive ?? 0
   return crashes >= 3 && weights[number] === 100 && !weights[from]
 }
 

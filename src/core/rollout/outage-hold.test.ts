@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { oneRegion, served } from "../../testing/core-scenarios.ts"
 import { type CoreWorld, verdict } from "../../testing/core-world.ts"
+import { crashCount } from "../state/crashes.ts"
 
 const policy = oneRegion()
 const phaseOf = ({ state }: CoreWorld) => state.rollouts[2]?.phase
@@ -37,7 +38,7 @@ describe.each([
     expect(phaseOf(world)).toMatchObject({ hold: { why: "outage" }, during: { name: "shifting", step: 0 } })
     world.turns(170)
     expect(phaseOf(world)).toMatchObject({ name: "shifting", step: 0, window: { observed: 0 } })
-    expect([world.state.rollouts[2]?.crashes, world.state.locks]).toEqual([0, []])
+    expect([crashCount(world.state.rollouts[2]), world.state.locks]).toEqual([0, []])
   })
 
   it("is rolled back if only the previous release recovers", () => {
@@ -70,6 +71,6 @@ it.each([
   outage(world, crash, [2], 2)
   outage(world, crash, pools, 1)
   world.evaluate([verdict("nodata", true)])
-  expect(world.state.rollouts[2]?.crashes).toBeGreaterThanOrEqual(2)
+  expect(crashCount(world.state.rollouts[2])).toBeGreaterThanOrEqual(2)
   expect(phaseOf(world)?.name).toBe(phase)
 })

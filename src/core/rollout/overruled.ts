@@ -2,12 +2,13 @@ import { historyName } from "../model/signal-table.ts"
 import type { Assessment, Symptom } from "../model/symptom.ts"
 import { type DifferingPath, type Verdict, worthWaiting } from "../model/verdict.ts"
 import { acceptEntry } from "../responses/accepted.ts"
+import { crashCount } from "../state/crashes.ts"
 import type { Overruled, OverruledMetric } from "../state/overruled.ts"
 import { type Rollout, underway } from "../state/rollout.ts"
 
 /** What an operator overrules by declining the rollout's proposal now, together with earlier such answers. */
 export function evidenceToOverrule(rollout: Rollout): Overruled {
-  const { phase, overruled: before, lastEvaluation, suspicion, crashes } = rollout
+  const { phase, overruled: before, lastEvaluation, suspicion } = rollout
   const { verdicts = [], decision } = lastEvaluation ?? {}
   const rule = phase.name === "holding" ? phase.hold.rule : undefined
   // The same harm is often proven by one metric while another one still suspects it.
@@ -29,7 +30,7 @@ export function evidenceToOverrule(rollout: Rollout): Overruled {
       ...found.map((verdict) => overrule(verdict, knownOf(rollout, verdict.metric))),
     ],
     rules: [...new Set([...(before?.rules ?? []), ...(isByRuleAlone ? [rule] : [])])],
-    crashes,
+    crashes: crashCount(rollout),
     tests: [...new Set([...(before?.tests ?? []), ...failed.map(({ name }) => name)])],
     ...((isLeak || before?.leak) && { leak: true }),
   }
@@ -81,8 +82,8 @@ export const withoutOverruled = (rollout: Rollout, verdicts: readonly Verdict[])
   })
 
 /** The overruled rows of the decision table apply again once the instances have crashed much more often. */
-export const overruledRules = ({ overruled, crashes }: Rollout): readonly string[] =>
-  overruled && crashes < 2 * overruled.crashes + 2 ? overruled.rules : []
+export const overruledRules = (rollout: Rollout): readonly string[] =>
+  rollout.overruled && crashCount(rollout) < 2 * rollout.overruled.crashes + 2 ? rollout.overruled.rules : []
 
 /** The region's history shows overruled harm too, which must not raise a suspicion. */
 export function withoutOverruledHarm(rollout: Rollout | undefined, assessment: Assessment): Assessment {

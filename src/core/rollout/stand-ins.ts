@@ -1,20 +1,23 @@
 // A good release may fail outside production because it has only stand-ins for credentials. Production then checks it.
+
 import type { Draft } from "../evolve/draft.ts"
+import { thresholds } from "../model/thresholds.ts"
 import type { Application, Region } from "../state/application.ts"
+import { crashCount, crashesOf } from "../state/crashes.ts"
 import { withheldCredentials } from "../state/delivered-values.ts"
 import { wantedPools } from "../state/places.ts"
-import { ofType, sizeOf, typesOf, web } from "../state/process-types.ts"
+import { sizeOf, typesOf, web } from "../state/process-types.ts"
 import { isOpen, type Rollout, underway } from "../state/rollout.ts"
 import { rollBack } from "./rollback.ts"
 
 /** No other rule blames a release for fewer crashes. */
-const crashes = 3
+const crashes = thresholds.crashes.failedStarts
 
 /** Stops the processes that keep crashing with stand-ins, before another rule blames their release. */
 export function stopUncheckable(draft: Draft, region: Region): void {
   for (const number of wantedPools(region)) {
     const pool = draft.rollout(number)
-    if (!pool?.restarts || !hasStandIns(draft.state, pool)) continue
+    if (!pool?.crashes || !hasStandIns(draft.state, pool)) continue
     const type = typesOf(pool.policy).find(
       (one) => keepsCrashing(pool, one) && mayExcuse(draft.state, pool, one),
     )
@@ -23,7 +26,7 @@ export function stopUncheckable(draft: Draft, region: Region): void {
         draft,
         pool,
         type,
-        `it crashed ${crashes} times: ${ofType(pool.restarts, type)?.because}`,
+        `it crashed ${crashes} times: ${crashesOf(pool, type)?.latest.because}`,
       )
   }
 }
@@ -41,7 +44,7 @@ export function failStage(
     "release-command":
       !previous || (previous.unchecked?.[web] !== undefined && !previous.releaseCommand?.passed),
     start: mayExcuse(state, rollout, web),
-    test: !hasRun(previous) || (rollout.crashes > 0 && mayExcuse(state, rollout, web)),
+    test: !hasRun(previous) || (crashCount(rollout) > 0 && mayExcuse(state, rollout, web)),
   }[stage]
   if (isExcused && hasStandIns(state, rollout)) leaveUnchecked(draft, rollout, web, because)
   else rollBack(draft, rollout, { because, automatic: true, judged: rollout.hadTraffic })
@@ -52,11 +55,11 @@ const hasStandIns = (app: Application, { purpose, release, region }: Rollout): b
 
 /** A process that has worked after its rollout does not depend on the credentials to start. */
 function keepsCrashing(pool: Rollout, type: string): boolean {
-  const { total = 0, consecutive = 0 } = ofType(pool.restarts, type) ?? {}
+  const { count = 0, consecutive = 0, hasWorked = false } = crashesOf(pool, type) ?? {}
   if (sizeOf(pool, type) === 0) return false
   return isOpen(pool)
-    ? total >= crashes && underway(pool.phase) !== undefined
-    : consecutive >= crashes && !ofType(pool.crashRecords, type)?.hasWorked
+    ? count >= crashes && underway(pool.phase) !== undefined
+    : consecutive >= crashes && !hasWorked
 }
 
 /** With `recreate`, production would be down while it finds out, so the previous release's start counts as evidence. */

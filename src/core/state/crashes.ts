@@ -1,27 +1,73 @@
 import type { InstanceId } from "../model/ids.ts"
-import type { Instant } from "../model/time.ts"
+import type { Duration, Instant } from "../model/time.ts"
+import type { Instance } from "./application.ts"
+import type { Exit } from "./events.ts"
+import { ofType, web } from "./process-types.ts"
+import type { Rollout } from "./rollout.ts"
 
-/**
- * The crashes of one process type of a pool that may be its release's fault. Exits on purpose are left out, and so are
- * crashes that the failure of a dependency explains.
- */
+/** Who is responsible for a crash. It is decided once, and stored in the crash's event. */
+export type Blame =
+  | "release"
+  /** The previous release crashes too. Both crashes are counted for their comparison, but prove nothing alone. */
+  | "shared"
+  /** The server or a service has a fault, or the region is in maintenance. */
+  | "server"
+  /** A worker has ended on purpose, and expects to be restarted. */
+  | "nobody"
+
+/** The crashes of one process type of a pool. */
 export type CrashRecord = {
+  /** Crashes that are not the server's fault. */
+  readonly count: number
+  /** `blame` is absent if an earlier version has recorded the crash. */
+  readonly latest: {
+    readonly at: Instant
+    readonly instance: InstanceId
+    readonly because: string
+    readonly blame: Blame | undefined
+  }
+  /** Crashes since an instance last ran stably, whoever is to blame. They delay the next start. */
+  readonly consecutive: number
+  /** Instances that crashed before they were healthy, since the last one that became healthy. */
+  readonly failedStarts: number
+  /** An instance has run stably before it crashed. */
+  readonly hasWorked: boolean
+  /** The latest of the consecutive crashes, as far back as the release is to blame for all of them. */
+  readonly series?: Series | undefined
   /**
-   * The starts of its latest rounds, oldest first. A round lasts until an instance crashes that was started during it
-   * and has worked, so one incident is one round, however many instances it ends.
+   * The starts of the rounds for which the release is to blame, oldest first. A new round begins when a replacement
+   * runs stably and then crashes, so one incident is one round, however many instances it ends.
    */
   readonly rounds: readonly Instant[]
-  /** The start of the latest round, also if it was explained. */
+  /** The start of the latest round, whoever is to blame. */
   readonly latestRound?: Instant | undefined
-  /** The latest three crashes, including failed starts. Instances that crash together count once. */
-  readonly recent: readonly Instant[]
-  /** An instance has worked for a while before it crashed, so crashes right after a start continue an incident. */
-  readonly hasWorked: boolean
-  /** The latest crash that began a round. */
-  readonly example?: { readonly instance: InstanceId; readonly because: string } | undefined
 }
 
-export const noCrashes: CrashRecord = { rounds: [], recent: [], hasWorked: false }
+/** `hasRelapsed`: an instance that was started after the first of these crashes has crashed too. */
+type Series = { readonly since: Instant; readonly crashes: number; readonly hasRelapsed: boolean }
 
 /** Enough for a significant comparison with any record. */
 export const keptRounds = 48
+
+/** An instance that is healthy this long after its start has run stably. */
+export const stableAfter: Duration = 60_000
+
+export const crashesOf = (pool: Rollout | undefined, type: string = web): CrashRecord | undefined =>
+  ofType(pool?.crashes, type)
+
+export const crashCount = (pool: Rollout | undefined, type: string = web): number =>
+  crashesOf(pool, type)?.count ?? 0
+
+/** The run of an instance that has just ended. */
+export function lastRunOf({ state, requestedAt, restartedAt }: Instance): {
+  readonly startedAt: Instant
+  readonly wasHealthy: boolean
+} {
+  // A member that its platform restarts in place is unready, not starting, until it is healthy again.
+  const wasHealthy = restartedAt === undefined ? state !== "starting" : state === "ready"
+  return { startedAt: restartedAt ?? requestedAt, wasHealthy }
+}
+
+/** Whether a process ended without an error, or was asked to. Shells and container engines report SIGTERM as 143. */
+export const isOrderly = ({ code, signal }: Exit): boolean =>
+  code === 0 || code === 143 || signal === "SIGTERM"

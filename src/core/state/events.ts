@@ -29,6 +29,7 @@ import type {
   Source,
 } from "../state/application.ts"
 import type { AlertEvent } from "./alerts.ts"
+import type { Blame } from "./crashes.ts"
 import type { ExternalEvent } from "./external.ts"
 import type { LostArtifactEvent } from "./lost-artifacts.ts"
 import type { MigrationStepEvent, SnapshotRestoreEvent } from "./migration-trial.ts"
@@ -531,7 +532,11 @@ export type Event =
       readonly lost?: boolean
       /** Set if its platform restarts it in place: the number of its exits so far. */
       readonly restarts?: number
+      /** Absent for a lost instance, and in the events of earlier versions. */
+      readonly blame?: Blame
     }
+  /** A cause outside the release has become known just after its latest crashes. */
+  | { readonly type: "crashes-excused"; readonly rollout: RolloutNumber }
   | {
       readonly type: "instance-modified"
       readonly region: RegionName

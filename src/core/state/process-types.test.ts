@@ -38,14 +38,15 @@ describe("background processes", () => {
   it("roll back the whole release when they keep crashing", () => {
     const world = served(procfile)
     world.push("b2", procfile)
-    for (let i = 0; i < 3; i++) {
-      world.settle()
+    world.settle()
+    for (let i = 0; i < 100 && newest(world, "prod").phase.name !== "aborting"; i++) {
       crashAll(world, "worker")
+      world.turn()
     }
     world.settle()
     expect(newest(world, "prod").phase).toMatchObject({
       name: "rolled-back",
-      because: expect.stringContaining("process worker crashed 3 times"),
+      because: expect.stringContaining("process worker crashed 8 times in a row"),
     })
     expect(workers(world)).toEqual(["clock a1", "worker a1"])
   })

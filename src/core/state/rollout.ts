@@ -1,6 +1,6 @@
 import type { Cost } from "../model/cost.ts"
 import type { Gap, Hint } from "../model/finding.ts"
-import type { CommitId, InstanceId, JobId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
+import type { CommitId, JobId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { Migrations } from "../model/migrations.ts"
 import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
@@ -108,16 +108,9 @@ type Progress = {
 
 /** The state of the rollout's instances. They outlive a successful rollout, so this keeps changing after it. */
 type Pool = {
-  readonly crashes: number
-  /** How the last crashed instance ended. */
-  readonly crashed?: string | undefined
   /** By process type. */
-  readonly restarts?: Readonly<Record<string, Restarts>> | undefined
-  /** By process type. */
-  readonly crashRecords?: Readonly<Record<string, CrashRecord>> | undefined
+  readonly crashes?: Readonly<Record<string, CrashRecord>> | undefined
   readonly replacements?: Replacements | undefined
-  /** An operator let it continue although its workers keep crashing. */
-  readonly workersWaived?: true | undefined
   /** The process types that were stopped because they failed with stand-ins for credentials, and how they failed. */
   readonly unchecked?: Readonly<Record<string, string>> | undefined
   /** Sizes that replace those of the policy. */
@@ -132,19 +125,6 @@ type Pool = {
 export type Scale = Readonly<Record<string, Scaled>>
 /** `min` is set if an autoscaler chose `size`, and is the size that it may return to. */
 type Scaled = { readonly size: number; readonly declared: number; readonly min?: number }
-
-/** The crashes of one process type of a pool, and the latest of them. */
-export type Restarts = {
-  /** Crashes that count against the release. */
-  readonly total: number
-  /** Crashes since an instance last ran for a while. */
-  readonly consecutive: number
-  /** Instances that crashed before they were healthy, since the last one that became healthy. */
-  readonly failedStarts?: number | undefined
-  readonly at: Instant
-  readonly instance: InstanceId
-  readonly because: string
-}
 
 /** The recent attempts to replace the hung instances of a pool. */
 export type Replacements = {

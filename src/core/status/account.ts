@@ -8,6 +8,7 @@ import { acceptEntry, isAccepted } from "../responses/accepted.ts"
 import { mayExposeData } from "../responses/trait-rules.ts"
 import { queuedChecks } from "../rollout/queued-checks.ts"
 import type { Application } from "../state/application.ts"
+import { crashCount } from "../state/crashes.ts"
 import { type Rollout, regionPolicy, type Stage, type StageResult } from "../state/rollout.ts"
 
 /** The analysis of a whole rollout, as the CLI, the dashboard and notifications report it. */
@@ -87,7 +88,7 @@ const foundInQueue = (app: Application, rollout: Rollout): readonly AccountFindi
 const checkedIn = (rollout: Rollout, { stage, verdicts, hints = [] }: StageResult): Account["checked"] =>
   verdicts.flatMap((result) => {
     const { metric: signal, kind, because } = result
-    if (hints.some((hint) => hint.signal === signal) || (signal === "log_errors" && rollout.crashes > 0))
+    if (hints.some((hint) => hint.signal === signal) || (signal === "log_errors" && crashCount(rollout) > 0))
       return []
     // The region has become worse since this result.
     if (signal === historyName && rollout.suspicion) return []

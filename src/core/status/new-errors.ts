@@ -14,7 +14,7 @@ export const newErrors = ({ app, conditions, at }: Situation): readonly Descript
     return withReminder({
       sentence: `${shortCommit(rollout.release)} is live in ${region}, and has ${entries.length > 1 ? "errors" : "an error"} that no earlier release has had: ${message}.`,
       action: joinSentences([
-        `A log alone causes no rollback${rollout.crashRecords ? ", unlike crashes that recur" : ""}, so read it and decide: immunity logs ${app.app}`,
+        `A log alone causes no rollback${rollout.crashes ? ", unlike crashes that recur" : ""}, so read it and decide: immunity logs ${app.app}`,
         `If this is harmless, run: ${acceptCommand(app, rollout, entries)}`,
         rollbackAdvice(app, rollout, at, "To roll it back"),
       ]),

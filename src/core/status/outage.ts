@@ -138,6 +138,6 @@ function recentChange(situation: Situation, region: Region): string | undefined 
   if (!stable || stable.suspicion || watchedIn(app, region, at) !== stable) return undefined
   // Instances that were lost with their server or its engine are no sign of a fault of the release.
   const own = webInstances(region).filter(({ pool, retired }) => pool === stable.number && !retired)
-  if (stable.restarts === undefined && own.every(({ state }) => state === "starting")) return undefined
+  if (stable.crashes === undefined && own.every(({ state }) => state === "starting")) return undefined
   return rollbackAdvice(app, stable, at, "If the latest release is the cause")
 }

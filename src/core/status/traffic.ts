@@ -5,6 +5,7 @@ import { errorVerdict } from "../rollout/failing-baseline.ts"
 import { awaitsRollbackBudget } from "../rollout/hold.ts"
 import { explainQueueHalt, pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application, Region } from "../state/application.ts"
+import { crashCount } from "../state/crashes.ts"
 import { activeIn, displacedIn, productionRegions, stableIn } from "../state/places.ts"
 import { proposedStop } from "../state/proposal.ts"
 import { isOpen, terminal, underway } from "../state/rollout.ts"
@@ -182,7 +183,7 @@ function failingSide(situation: Situation, region: Region): Description | undefi
     }
   if (proposed && region.weights[active.number]) return proposed
   // A release whose instances keep crashing has no weight between two of them.
-  if (active.hadTraffic && active.crashes > 0 && !region.weights[active.number]) return undefined
+  if (active.hadTraffic && crashCount(active) > 0 && !region.weights[active.number]) return undefined
   const { canary, control: baseline } = errorVerdict(active, active.lastEvaluation?.verdicts ?? []) ?? {}
   const isBaselineFailing =
     active.expedited ||

@@ -49,7 +49,7 @@ export function wakeTimes(app: Application, now: Instant): readonly Instant[] {
   for (const region of app.regions) {
     const pools = wantedPools(region).flatMap((pool) => app.rollouts[pool] ?? [])
     const restarts = pools.flatMap((pool) => [
-      ...Object.keys(pool.restarts ?? {}).map((type) => restartAt(pool, type)),
+      ...Object.keys(pool.crashes ?? {}).map((type) => restartAt(pool, type)),
       keptPoolRestartsAt(app, region, pool),
     ])
     times.push(

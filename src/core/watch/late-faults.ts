@@ -4,6 +4,7 @@ import { readyCount } from "../instances/pool-sizes.ts"
 import type { Assessment, Symptom, Trend } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
 import { fallbackPool, obstacleToRestore, rollBack, rollBackByRestore } from "../rollout/rollback.ts"
+import { crashesOf } from "../state/crashes.ts"
 import { web } from "../state/process-types.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { type AnySymptom, regionSuspicionOf } from "../state/suspicion.ts"
@@ -132,7 +133,7 @@ function followComparison(
   const isServing = (region?.weights[rollout.number] ?? 0) > 0
   if (!present || !isDown(present))
     return isServing ? endSuspicion(draft, rollout, "the region has recovered") : undefined
-  const hasJustCrashed = draft.at - (rollout.restarts?.[web]?.at ?? 0) < recentCrash
+  const hasJustCrashed = draft.at - (crashesOf(rollout)?.latest.at ?? 0) < recentCrash
   if (hasJustCrashed || (region && isUnhealthy(rollout, region, draft.at)))
     blameLate(draft, rollout, suspected, `${present.because}, while the previous release served normally`)
 }

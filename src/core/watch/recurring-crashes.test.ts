@@ -2,8 +2,11 @@ import { describe, expect, it } from "vitest"
 import { servicesPolicy } from "../../config/services.ts"
 import { active, oneRegion, release, served } from "../../testing/core-scenarios.ts"
 import { type CoreWorld, verdict } from "../../testing/core-world.ts"
+import { evolve } from "../evolve.ts"
 import { emptyHistory, learn } from "../learning/history.ts"
 import type { Policy, RegionPolicy } from "../model/policy.ts"
+import { crashCount } from "../state/crashes.ts"
+import { emptyApplication } from "../state/empty-application.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { describeRollout } from "../status/rollout-state.ts"
 import { statusOf } from "../status/status.ts"
@@ -148,6 +151,102 @@ describe("a live release whose crashes recur", () => {
   })
 })
 
+/** Ends each instance as soon as it runs, until the limit or a quarantine. Returns the number of crashes. */
+function crashAtEveryStart(world: CoreWorld, type: string, limit = 50): number {
+  const end = world.now + 10 * minute
+  const ended = new Set<string>()
+  while (ended.size < limit && world.now < end && Object.keys(world.state.quarantine).length === 0) {
+    for (const { id } of instancesOf(world, "b2", type)) {
+      world.crash(id)
+      ended.add(id)
+    }
+    world.turn()
+  }
+  return ended.size
+}
+
+describe("an endless crash loop", () => {
+  const shapes = {
+    "two copies": watched({}, { size: 2 }),
+    "one copy": watched({}, { strategy: "recreate", size: 1 }),
+  }
+  const beginnings = {
+    "during the rollout": (policy: Policy) => {
+      const world = served(policy)
+      world.push("b2", policy)
+      world.settle()
+      return world
+    },
+    "two hours later": (policy: Policy) => {
+      const world = promoted(policy)
+      world.turn(2 * hour)
+      world.settle()
+      expect(instancesOf(world, "a1", "web")).toEqual([])
+      return world
+    },
+  }
+  const cases = Object.entries(shapes).flatMap(([shape, policy]) =>
+    Object.entries(beginnings).flatMap(([when, begin]) =>
+      ["web", "worker"].map((type) => ({ shape, policy, when, begin, type })),
+    ),
+  )
+
+  it.for(cases)("of $type $when rolls the whole release back, with $shape", ({ policy, begin, type }) => {
+    const world = begin(policy)
+    const crashes = crashAtEveryStart(world, type)
+    // The web process returns first, so that the previous worker gets no further jobs of a new type.
+    for (let turn = 0; turn < 20; turn++) {
+      const isNewWebRouted = world.routes()[0]?.pools.some(({ pool, weight }) => pool === "r2" && weight > 0)
+      expect(isNewWebRouted && instancesOf(world, "a1", "worker").length > 0).toBeFalsy()
+      world.turn()
+    }
+    expect(outcome(world)).toEqual(["a1", 1])
+    expect(instancesOf(world, "a1", "worker")).toHaveLength(1)
+    expect(world.state.locks[0]?.because).toMatch(
+      /times in a row.*may be unknown to the previous release's worker/,
+    )
+    if (type === "worker") expect(crashes).toBeLessThanOrEqual(8)
+  })
+
+  it.for(Object.entries(beginnings))(
+    "is not one job that ends the worker in five retries %s",
+    ([, begin]) => {
+      const world = begin(watched())
+      expect(crashAtEveryStart(world, "worker", 6)).toBe(6)
+      world.turn(minute)
+      world.turn(minute)
+      world.allTheWay()
+      expect(outcome(world)).toEqual(["b2", 0])
+    },
+  )
+
+  it("keeps a rollout from succeeding between two crashes of its worker", () => {
+    const world = beginnings["during the rollout"](watched())
+    crashAtEveryStart(world, "worker", 3)
+    for (let i = 0; i < 5; i++) {
+      world.settle()
+      world.evaluate([verdict("ok", true)])
+    }
+    expect(active(world, "prod")?.phase.name).toBe("baking")
+  })
+
+  it("in the journal of an earlier version, which stored no blame, proves nothing", () => {
+    const world = beginnings["two hours later"](watched())
+    world.limits = { killed: "the kill switch is set" }
+    crashAtEveryStart(world, "worker", 9)
+    world.state = world.events
+      .map((one) =>
+        one.event.type === "instance-crashed" ? { ...one, event: withoutBlame(one.event) } : one,
+      )
+      .reduce(evolve, emptyApplication("papi"))
+    world.limits = {}
+    world.settle()
+    expect([crashCount(world.state.rollouts[2], "worker"), ...outcome(world)]).toEqual([9, "b2", 0])
+  })
+})
+
+const withoutBlame = <T extends { readonly blame?: unknown }>({ blame: _, ...rest }: T) => rest
+
 const withDatabase = (policy: Policy): Policy => ({
   ...policy,
   run: { ...policy.run, ...servicesPolicy({ db: "postgresql:17" }) },
@@ -191,11 +290,11 @@ describe("a good release stays", () => {
     expect(outcome(world)).toEqual(["b2", 0])
   })
 
-  it("through a long outage of an external database, in which its worker is in a crash loop", () => {
-    const world = promoted()
+  it("through a long outage of its database, in which its worker is in a crash loop", () => {
+    const world = promoted(withDatabase(watched()))
     world.turn(2 * minute)
-    outage(world, 10 * minute)
-    expect(world.state.rollouts[2]?.restarts?.worker?.total).toBeGreaterThan(10)
+    outage(world, 10 * minute, "it exited")
+    expect(world.state.rollouts[2]?.crashes?.worker).toMatchObject({ count: 0, latest: { blame: "server" } })
     expect(outcome(world)).toEqual(["b2", 0])
   })
 
@@ -323,7 +422,7 @@ describe("during its rollout, a good release outlasts", () => {
     world.push("b2", watched({ processes: [] }))
     world.settle()
     expect(crashEvery(world, 0, 4)).toBeUndefined()
-    expect(world.state.rollouts[2]?.crashes).toBeGreaterThanOrEqual(3)
+    expect(crashCount(world.state.rollouts[2])).toBeGreaterThanOrEqual(3)
   })
 
   it("the exits of an application that is only a worker", () => {
@@ -336,7 +435,7 @@ describe("during its rollout, a good release outlasts", () => {
 
   it("but not a crash loop of its worker that lasts", () => {
     const world = baking(watched())
-    outage(world, 70_000)
+    outage(world, 100_000)
     expect(outcome(world)).toEqual(["a1", 1])
   })
 })

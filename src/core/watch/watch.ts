@@ -1,11 +1,12 @@
 import type { Watch } from "../model/symptom.ts"
 import { thresholds } from "../model/thresholds.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import { suspectedLoop } from "../releases/crash-rule.ts"
 import { signalsOf } from "../releases/intended-changes.ts"
 import type { Application, Region } from "../state/application.ts"
 import { dataChangeIn } from "../state/data-switch.ts"
 import { activeIn, lastStartedIn, stableIn, unhealthySince } from "../state/places.ts"
-import { sizeOf, web } from "../state/process-types.ts"
+import { web } from "../state/process-types.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { regionSuspicionOf } from "../state/suspicion.ts"
 
@@ -89,9 +90,6 @@ export const verifiedUntil = (rollout: Rollout): Instant | undefined =>
     ? rollout.phase.at + thresholds.usage.period
     : undefined
 
-/** The longest delay between two restarts, and some time for the next crash. */
-const crashLoopEndsAfter: Duration = 90_000
-
 /** An instance that is unhealthy for less than this may only be pausing. */
 const unhealthyFor: Duration = 20_000
 
@@ -101,8 +99,5 @@ export const isUnhealthy = ({ number }: Rollout, region: Region, now: Instant): 
 
 function outageOf(rollout: Rollout, region: Region, now: Instant): string | undefined {
   if (isUnhealthy(rollout, region, now)) return "all of its instances fail their health check"
-  const restarts = rollout.restarts?.[web]
-  if (!restarts || restarts.consecutive <= 2 * sizeOf(rollout, web) || now - restarts.at > crashLoopEndsAfter)
-    return undefined
-  return `its instances crashed ${restarts.consecutive} times in a row: ${restarts.because}`
+  return suspectedLoop(rollout, web, now)
 }

@@ -4,6 +4,7 @@ import type { MetricPolicy } from "../../core/model/policy.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import { currentEdition, type Verdict } from "../../core/model/verdict.ts"
 import type { Application, Region } from "../../core/state/application.ts"
+import { crashCount } from "../../core/state/crashes.ts"
 import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
 import { type Fact, poolNumber, type StageTraffic } from "../../core/state/input.ts"
 import { webInstances } from "../../core/state/places.ts"
@@ -385,5 +386,5 @@ function fromAgents(metric: MetricPolicy, spec: MeasureSpec, last: Reading, curr
 
 function crashesOf(state: Application, spec: MeasureSpec): Crashes {
   const pools = [spec.canary, spec.control].flatMap((cohort) => (cohort ? [poolNumber(cohort.pool)] : []))
-  return Object.fromEntries(pools.map((pool) => [pool, state.rollouts[pool]?.crashes ?? 0]))
+  return Object.fromEntries(pools.map((pool) => [pool, crashCount(state.rollouts[pool])]))
 }

@@ -3,6 +3,7 @@ import type { Observation } from "../../core/model/measurement.ts"
 import type { MetricPolicy, MetricSourcePolicy, Policy } from "../../core/model/policy.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application, Region } from "../../core/state/application.ts"
+import { crashCount } from "../../core/state/crashes.ts"
 import type { Cohort } from "../../core/state/effects.ts"
 import { poolName, routeName } from "../../core/state/input.ts"
 import { webInstances } from "../../core/state/places.ts"
@@ -182,7 +183,7 @@ async function readMetric(
     case "router":
       return fromRouter(metric, cohort, counted)
     case "agent": {
-      const events = state.rollouts[Number(cohort.pool.slice(1))]?.crashes ?? 0
+      const events = crashCount(state.rollouts[Number(cohort.pool.slice(1))])
       return { kind: "read", seen: { kind: "events", events, exposure: 0 } }
     }
     default:

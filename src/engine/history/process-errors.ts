@@ -23,8 +23,9 @@ export function withProcessErrors(
     record = withLoggedErrors(record, pool, errors, at, process === web ? {} : { process })
   const live = stableIn(app, region)
   if (live?.phase.name !== "succeeded" || !recordsErrors(live)) return record
-  for (const [process, { at, because, total }] of Object.entries(live.restarts ?? {})) {
-    if (at < live.phase.at || total === 0) continue
+  for (const [process, { latest }] of Object.entries(live.crashes ?? {})) {
+    const { at, because, blame } = latest
+    if (at < live.phase.at || blame === "server") continue
     const crash = { [`${process} crashed: ${signatureOf(because)}`]: 1 }
     record = withLoggedErrors(record, live.number, crash, at, {
       isCrash: true,

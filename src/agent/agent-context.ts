@@ -14,6 +14,7 @@ import type { JobParts, Jobs } from "./jobs/jobs.ts"
 import type { ProtectionChecks } from "./jobs/protection-checks.ts"
 import type { RegionMoves } from "./jobs/region-moves.ts"
 import type { LoadGovernor } from "./load-governor.ts"
+import type { Overload } from "./overload.ts"
 import type { Tasks } from "./tasks/tasks.ts"
 
 export type AgentParts = JobParts & {
@@ -38,6 +39,7 @@ export type AgentContext = AgentParts & {
   readonly fencing: Fencing
   readonly changeSignal: ChangeSignal
   readonly governor: LoadGovernor
+  readonly overload: Overload
   readonly secrets: InstanceSecrets
   readonly jobs: Jobs
   readonly lostArtifacts: LostArtifacts

@@ -25,6 +25,7 @@ import { type JobParts, Jobs } from "./jobs/jobs.ts"
 import { ProtectionChecks } from "./jobs/protection-checks.ts"
 import { RegionMoves } from "./jobs/region-moves.ts"
 import { LoadGovernor } from "./load-governor.ts"
+import { Overload } from "./overload.ts"
 import { queries } from "./queries.ts"
 import { routingCommands } from "./routers/routing-commands.ts"
 import { Tasks } from "./tasks/tasks.ts"
@@ -124,6 +125,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     fencing,
     changeSignal,
     governor: new LoadGovernor(clock),
+    overload: new Overload(clock),
     secrets,
     jobs,
     lostArtifacts,

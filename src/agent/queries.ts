@@ -106,6 +106,7 @@ async function observe(
   const engineProblem = compute.engineProblem?.()
   const interventions = monitor.interventions(running)
   const disk = statfsSync(context.dir)
+  const overload = compute.runsLocally ? context.overload.current() : undefined
   return {
     server: context.server,
     at: context.clock.now(),
@@ -122,6 +123,7 @@ async function observe(
     ...(engineProblem !== undefined && { engineProblem }),
     ...(context.backups?.report && { backups: context.backups.report }),
     diskFree: disk.bavail * disk.bsize,
+    ...(overload !== undefined && { overload }),
     capacity: limitedTo(
       context.mostInstances,
       monitor.runningIds(running).length,

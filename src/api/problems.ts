@@ -124,7 +124,7 @@ export const problems = {
   "no-room": {
     status: 409,
     means:
-      "The control plane's disk is nearly full, so new builds and rollouts are blocked. Running instances are unaffected, and rollbacks work until the disk reserve is used up.",
+      "The control plane's disk is nearly full, so new builds and rollouts are blocked. Rollbacks work until the disk reserve is used up.",
     next: "Free disk space. Deployments resume automatically.",
   },
   "too-large": {

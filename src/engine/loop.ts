@@ -1,4 +1,5 @@
 import { type Condition, isProblem, labelOf, ofKind } from "../core/conditions/condition.ts"
+import { serverFaultsAmong } from "../core/conditions/server-fault.ts"
 import { runningAnalysis } from "../core/external/analyses.ts"
 import { rollbackCalls } from "../core/external/rollback.ts"
 import { backupServer } from "../core/model/backups.ts"
@@ -128,6 +129,7 @@ export class ApplicationLoop implements Holding {
         ofKind(this.conditions.all, "job-blocked")
           .filter(isProblem)
           .map(({ job }) => job),
+      serverFaults: () => serverFaultsAmong(this.conditions.all),
       capacity: () => capacityIn(this.cluster, this.#refusedForCapacity, this.conditions.all),
     }
     this.ledger = new Ledger(app, parts, shared.budget, callbacks, shared.stateCache)

@@ -1,4 +1,5 @@
 import { shortenQuietly } from "../agent/logs/log-generations.ts"
+import { reservedBytes } from "../lib/disk.ts"
 import { errorText } from "../lib/error-text.ts"
 import type { Clock } from "../ports/clock.ts"
 import type { Log } from "../ports/log.ts"
@@ -16,8 +17,6 @@ const auditRest = 120
 const keepIntervalsFor = 14 * 86_400_000
 /** Each application's newest rollouts keep them longer, so that a changed policy can be replayed. */
 const replayed = { rollouts: 100, for: 400 * 86_400_000 }
-/** With less free space, a build or a rollout could fail half-way. */
-const leastFree = 256 * 1024 * 1024
 
 export type Housekeeping = {
   /** Why the disk is too full to start something new; undefined while it is not. */
@@ -48,7 +47,7 @@ export function startHousekeeping(
     if (ownLog !== undefined) shortenQuietly(ownLog)
     await store.restoreDiskReserve()
     const { diskReserve, diskFree } = await store.health()
-    const low = diskFree !== undefined && diskFree < leastFree
+    const low = diskFree !== undefined && diskFree < reservedBytes
     because = low || diskReserve === "spent" ? messageOf(diskFree) : undefined
   }
   const run = async (): Promise<void> => {
@@ -94,7 +93,7 @@ export function startHousekeeping(
 function messageOf(free: number | undefined): string {
   const left = free === undefined ? "little" : `${Math.floor(free / 1024 / 1024)} MiB`
   return (
-    `the database disk has only ${left} left, so new builds and rollouts are paused; running instances and rollbacks are unaffected. ` +
+    `the database disk has only ${left} left, so new builds and rollouts are paused, and backups fail. ` +
     "Free some space, and they resume automatically"
   )
 }

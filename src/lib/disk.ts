@@ -1,8 +1,8 @@
 import { statfsSync } from "node:fs"
 import { formatCount } from "../core/model/format-numbers.ts"
 
-/** The application may keep its own data on the same disk. */
-const reservedBytes = 500 * 1024 ** 2
+/** No backup or copy takes this space, because the application may keep its own data on the same disk. */
+export const reservedBytes: number = 500 * 1024 ** 2
 const checkIntervalMs = 50
 
 /** The most that is read from a live database in a second. */

@@ -120,6 +120,8 @@ export type Observed = {
   readonly backups?: BackupReport | undefined
   /** Free bytes on the disk that holds artifacts and logs. */
   readonly diskFree: number
+  /** The load average, while it explains why instances on its machine respond late. */
+  readonly overload?: number | undefined
   /** Absent where the agent does not report it. */
   readonly capacity?: Capacity | undefined
   /** The version of the agent; absent where it does not report it. */

@@ -110,8 +110,8 @@ export type Container = {
   readonly innerHost?: string | undefined
   readonly exitCode: number | undefined
   readonly outOfMemory: boolean
-  /** It has ended while its engine was stopped or restarted. */
-  readonly hasEndedWithEngine?: true | undefined
+  /** What has ended it, unless it has ended by itself. `command` includes this agent's own requests. */
+  readonly endedBy?: "engine" | "reboot" | "command" | undefined
   readonly memoryLimit: number | undefined
 }
 

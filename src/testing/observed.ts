@@ -19,5 +19,5 @@ export const serverWith = (server: ServerName, ids: readonly InstanceId[]): Obse
   jobs: [],
   router: undefined,
   routerProblem: undefined,
-  diskFree: 1,
+  diskFree: 1e12,
 })

@@ -36,6 +36,9 @@ export type Subject =
   | { readonly kind: "server-unreachable"; readonly server: ServerName; readonly isUsed: boolean }
   | { readonly kind: "router-degraded"; readonly server: ServerName }
   | { readonly kind: "engine-unreachable"; readonly server: ServerName }
+  // Unlike `disk-full`, which only keeps new work from starting, this means that writes fail.
+  | { readonly kind: "disk-exhausted"; readonly server: ServerName }
+  | { readonly kind: "server-overloaded"; readonly server: ServerName }
   | { readonly kind: "fence-failed"; readonly server: ServerName }
   | { readonly kind: "routes-unknown"; readonly server: ServerName }
   | { readonly kind: "sessions-ignored" }
@@ -103,6 +106,7 @@ export function isProblem(condition: Condition): boolean {
     case "job-queued":
     case "instance-starting":
     case "analysis-slowed":
+    case "server-overloaded":
     case "polling-delayed":
     case "requests-succeeding":
     case "awaiting-use":
@@ -147,6 +151,10 @@ export function labelOf(subject: Subject): string {
       return `router ${subject.server}`
     case "engine-unreachable":
       return `engine ${subject.server}`
+    case "disk-exhausted":
+      return `disk ${subject.server}`
+    case "server-overloaded":
+      return `load ${subject.server}`
     case "fence-failed":
       return `fence ${subject.server}`
     case "routes-unknown":

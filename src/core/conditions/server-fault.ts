@@ -3,24 +3,55 @@ import { thresholds } from "../model/thresholds.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
 import type { Limits } from "../state/limits.ts"
+import { type Condition, ofKind } from "./condition.ts"
 
 /** A `Draft` is one. */
 type Moment = { readonly state: Application; readonly at: Instant; readonly limits?: Limits }
 
+/** The time that the replacements of lost instances get to start and to warm up. */
+const lossExplainsFor: Duration = 2 * 60_000
+
 /**
  * The fault of a server or a service that explains failures in a region now, as a clause that can follow "because".
- * A fault still explains them for the time `after` its end, in which the application reconnects.
+ * That includes a fault that has just ended, because the application needs a moment to recover from it.
  */
-export function serverFaultIn(
-  { state, at }: Moment,
-  region: RegionName,
-  after: Duration = thresholds.crashes.coincidence,
-): string | undefined {
-  for (const { name, region: own, isRetired, hasData, report } of state.services ?? []) {
-    // A service without data has never run, so no release has depended on it yet.
-    if (own !== region || isRetired || !hasData || !report) continue
-    if (report.state !== "ready") return `the service ${name} is down`
-    if (at - report.at < after) return `the service ${name} has only just started`
-  }
-  return undefined
+export function serverFaultIn(moment: Moment, name: RegionName): string | undefined {
+  const { state, at } = moment
+  const loss = state.regions.find((region) => region.name === name)?.loss
+  const restarted = servicesOf(state, name).find(
+    ({ report }) => at - report.at < thresholds.crashes.coincidence,
+  )
+  return (
+    ongoingServerFaultIn(moment, name) ??
+    (restarted && `the service ${restarted.name} has only just started`) ??
+    (loss && at - loss.at < lossExplainsFor ? `an instance has just been lost: ${loss.because}` : undefined)
+  )
 }
+
+/** The same, without the faults that have ended. */
+export function ongoingServerFaultIn({ state, limits }: Moment, name: RegionName): string | undefined {
+  const servers = state.regions.find((region) => region.name === name)?.policy.servers ?? []
+  const down = servicesOf(state, name).find(({ report }) => report.state !== "ready")
+  return (
+    limits?.serverFaults?.find(({ server }) => servers.includes(server))?.because ??
+    (down && `the service ${down.name} is down`)
+  )
+}
+
+/** The faults of servers among the conditions, for `Limits`. */
+export const serverFaultsAmong = (conditions: readonly Condition[]): Limits["serverFaults"] =>
+  ofKind(conditions, "disk-exhausted", "engine-unreachable", "server-overloaded").map(
+    ({ kind, server, message }) => ({
+      server,
+      because:
+        kind === "engine-unreachable" ? `the container engine on server ${server} is not running` : message,
+    }),
+  )
+
+/** A service without data has never run, so no release has depended on it yet. */
+const servicesOf = ({ services = [] }: Application, name: RegionName) =>
+  services.flatMap(({ report, ...service }) =>
+    service.region === name && !service.isRetired && service.hasData && report
+      ? [{ name: service.name, report }]
+      : [],
+  )

@@ -15,7 +15,7 @@ import { originalOf } from "../state/places.ts"
 import { typeOf, web } from "../state/process-types.ts"
 import { withFailedReplacement } from "../state/replacements.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { inInstance, inPool } from "./update.ts"
+import { inInstance, inPool, inRegion } from "./update.ts"
 
 const { coincidence } = thresholds.crashes
 
@@ -34,7 +34,10 @@ export function crashed(app: Application, event: Crashed, at: Instant): Applicat
   )
   const region = app.regions.find(({ name }) => name === event.region)
   const instance = region?.instances[event.instance]
-  if (!region || !instance || event.lost || event.blame === "nobody") return ended
+  if (!region || !instance || event.blame === "nobody") return ended
+  // A platform replaces the members of its groups all the time, and other members serve meanwhile.
+  if (event.lost)
+    return instance.group ? ended : inRegion(ended, region.name, (one) => ({ ...one, loss: { at, because } }))
   // A replacement that cannot start points to a dependency, and does not count against the release.
   if (originalOf(region, instance)) return inPool(ended, instance.pool, withFailedReplacement)
   const type = typeOf(instance)

@@ -1,4 +1,4 @@
-import { serverFaultIn } from "../conditions/server-fault.ts"
+import { ongoingServerFaultIn, serverFaultIn } from "../conditions/server-fault.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { thresholds } from "../model/thresholds.ts"
 import type { Duration } from "../model/time.ts"
@@ -70,7 +70,7 @@ function outsideCause(draft: Draft, region: Region, pool: Rollout): OutsideCause
   // Dependencies are often down during maintenance.
   if (region.maintenance && pool.hadTraffic) return { blame: "server", because: "maintenance began" }
   // A pool without traffic has no connections to lose, and usually starts just after a new service.
-  const fault = serverFaultIn(draft, region.name, pool.hadTraffic ? coincidence : 0)
+  const fault = (pool.hadTraffic ? serverFaultIn : ongoingServerFaultIn)(draft, region.name)
   if (fault !== undefined) return { blame: "server", because: fault }
   const previous = draft.rollout(pool.from ?? 0)
   if (!previous) return undefined

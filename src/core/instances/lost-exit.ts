@@ -8,4 +8,9 @@ export const lostExit = (because: string): Exit => ({
   lost: true,
 })
 
-export const lostWithEngine = lostExit("ended with a restart of the container engine")
+/** The exits of instances that something outside them has ended. */
+export const lostTo = {
+  engine: lostExit("ended with a restart of the container engine"),
+  reboot: lostExit("ended with a restart of its server"),
+  command: lostExit("was stopped by a docker command"),
+} as const

@@ -1,4 +1,5 @@
 import { blockerOf } from "../conditions/blockers.ts"
+import { serverFaultIn } from "../conditions/server-fault.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { hooksPass, ofRollout } from "../hooks/hooks.ts"
 import { holdForCapacity, refusedIn } from "../instances/capacity.ts"
@@ -165,8 +166,12 @@ function provision(
     const nowhere =
       isStopped(draft.state, region.name) ||
       regionPolicy(rollout).servers.every((server) => isLeft(draft.state, server))
-    // A stopped region or a lost server is not the release's fault, so the deadline starts again.
-    if (nowhere || (unknown.length > 0 && ready.length + unknown.length >= needed))
+    // A stopped region and a lost or faulty server are not the release's fault, so the deadline starts again.
+    if (
+      nowhere ||
+      serverFaultIn(draft, region.name) ||
+      (unknown.length > 0 && ready.length + unknown.length >= needed)
+    )
       return startProvisioning(draft, rollout, phase.step)
     const [failure] = runningIn(region)
       .filter(({ pool, retired }) => pool === rollout.number && !retired)

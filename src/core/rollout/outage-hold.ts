@@ -1,3 +1,4 @@
+import { serverFaultIn } from "../conditions/server-fault.ts"
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { instancesOf, isRecreating, readyCount } from "../instances/pool-sizes.ts"
@@ -24,15 +25,35 @@ const outageHold: Hold = {
   weight: "frozen",
 }
 
-/** Suspends a rollout while both sides are down, as without their database, so that it neither passes nor fails. */
+/**
+ * Suspends a rollout while both sides are down, as without their database, or while it serves alone on a faulty
+ * server, so that it neither passes nor fails.
+ */
 export function followOutage(draft: Draft, rollout: Rollout, region: Region): void {
   const baseline = draft.rollout(rollout.from ?? 0)
   if (!baseline || !underway(rollout.phase)) return
   const hold = rollout.phase.name === "holding" ? rollout.phase.hold : undefined
-  if (hold?.why === "outage") return awaitRecovery(draft, region, rollout, baseline, hold)
+  // Beside a baseline with traffic, the comparison shows whether a fault of the server affects both.
+  const fault = region.weights[baseline.number] ? undefined : serverFaultIn(draft, region.name)
+  if (hold?.why === "outage") {
+    if (fault !== undefined) return
+    if (isRecreating(draft.state, rollout)) return resume(draft, rollout, "the server has recovered")
+    return awaitRecovery(draft, region, rollout, baseline, hold)
+  }
+  if (fault !== undefined && maySuspend(draft, rollout, hold))
+    return holdRollout(draft, rollout, {
+      ...outageHold,
+      because: fault,
+      then: "the analysis starts again afterwards",
+    })
   const isDown = (pool: Rollout): boolean =>
     !isUp(region, pool) && (cannotStart(pool, web) || unhealthySince(region, pool.number) !== undefined)
-  if (isDown(rollout) && isDown(baseline) && maySuspend(draft, rollout, hold))
+  if (
+    isDown(rollout) &&
+    isDown(baseline) &&
+    !isRecreating(draft.state, rollout) &&
+    maySuspend(draft, rollout, hold)
+  )
     holdRollout(draft, rollout, outageHold)
 }
 
@@ -41,7 +62,6 @@ const maySuspend = (draft: Draft, rollout: Rollout, hold: Hold | undefined): boo
   rollout.purpose === "deploy" &&
   rollout.hadTraffic &&
   !cannotRollBack(draft, rollout) &&
-  !isRecreating(draft.state, rollout) &&
   autonomyOf(draft, rollout, "advance") !== "dry-run" &&
   hold?.proposal === undefined &&
   hold?.weight !== "zero"

@@ -355,6 +355,8 @@ export type Region = {
   readonly nextSerial: number
   /** The weights that the router last acknowledged, in percent by pool. */
   readonly weights: Readonly<Record<RolloutNumber, number>>
+  /** The latest loss of an instance to a reboot, a restart of its container engine, or its owner's command. */
+  readonly loss?: { readonly at: Instant; readonly because: string } | undefined
   /** A rollback that begins as soon as the region has no active rollout. */
   readonly restore?: Restore | undefined
   readonly maintenance?: Maintenance | undefined

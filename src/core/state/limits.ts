@@ -1,11 +1,13 @@
 import type { ObservedCapacity } from "../model/capacity.ts"
-import type { JobId } from "../model/ids.ts"
+import type { JobId, ServerName } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 
 /** Present limits from outside the application, as sentences; an absent one does not apply. */
 export type Limits = {
   /** Why nothing new is built or started, such as a full disk. */
   readonly nothingNew?: string | undefined
+  /** The servers that cannot run any release properly now. */
+  readonly serverFaults?: readonly { readonly server: ServerName; readonly because: string }[] | undefined
   /** Set while the kill switch prevents rollouts from starting. Commands are still recorded. */
   readonly killed?: string | undefined
   /** Why no rollback happens automatically: the shared budget is spent. */

@@ -13,6 +13,7 @@ import { crashLoopOf, webSize } from "./crash-loops.ts"
 import { suspectedDataChange } from "./data-changes.ts"
 import { clause, type Description, type Situation } from "./description.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
+import { serverFaultOf } from "./server-faults.ts"
 import { isDown } from "./services.ts"
 import { startEngineAdvice } from "./text.ts"
 
@@ -83,12 +84,13 @@ export function outage(situation: Situation): Description | undefined {
       isProblem(condition) && down.some(({ name }) => name === app.rollouts[condition.rollout ?? 0]?.region),
   )
   const lacksService = app.services?.some((one) => one.region === first.name && isDown(app, one))
+  const fault = serverFaultOf(situation, first.name)
   return {
-    sentence: `Outage in ${regions.join(", ")}.${crashLoop ? ` ${crashLoop.sentence}` : ""}`,
+    sentence: `Outage in ${regions.join(", ")}${fault ? `, because ${fault}` : ""}.${crashLoop ? ` ${crashLoop.sentence}` : ""}`,
     action: cause
       ? `Instances cannot start: ${clause(cause.message)}. ${lacksService ? "They start when the region's services are ready." : "Fix this problem, or push a commit to build and deploy a new release."}`
       : (crashLoop?.action ?? describeRepair(situation, first)),
-    hint: recentChange(situation, first),
+    hint: fault ? undefined : recentChange(situation, first),
     rollout: first.stable,
     explains: cause,
   }

@@ -90,6 +90,8 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
     // The ranking has a state or a note for these.
     case "kill-switch":
     case "disk-full":
+    case "disk-exhausted":
+    case "server-overloaded":
     case "journal-unreadable":
     case "source-unreadable":
     case "checks-unreadable":

@@ -102,7 +102,7 @@ const releaseStopped = {
   ],
   "Disk full": [
     {
-      means: "The disk is too full for new builds and rollouts. Rollbacks still work",
+      means: "The disk is too full for new builds, rollouts and backups, or for any write at all",
       see: "docs/operate/capacity-and-cost.md#disk-space",
     },
   ],

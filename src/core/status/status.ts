@@ -23,6 +23,7 @@ import { missingProtection } from "./protection.ts"
 import * as restrictions from "./restrictions.ts"
 import * as rollouts from "./rollouts.ts"
 import { failedSchedules } from "./schedules.ts"
+import { exhaustedDisks, withoutReminderDuringFault } from "./server-faults.ts"
 import { heldByService, otherServicesDown, productionServicesDown } from "./services.ts"
 import { checkingRestore, replacingData, uncertainData } from "./snapshots.ts"
 import * as source from "./source.ts"
@@ -59,6 +60,7 @@ const ranking: readonly Rule[] = [
   named("Moving data", "wait", movingData, "none"),
   named("Restore failed", "bad", uncertainData, "total-outage"),
   named("Restore failed", "bad", unfitData, "total-outage"),
+  named("Disk full", "bad", exhaustedDisks, "outage"),
   named("Down", "bad", outage, "total-outage"),
   named("Service down", "bad", productionServicesDown, "outage"),
   named("Rolling back", "wait", rollbackAwaitingArtifact),
@@ -75,7 +77,7 @@ const ranking: readonly Rule[] = [
   named("Suspended", "wait", restrictions.suspended),
   named("Paused", "wait", restrictions.paused),
   rollouts.awaitingDecision,
-  suspicions,
+  withoutReminderDuringFault(suspicions),
   named("Routing failed", "bad", rollouts.routingFailed),
   named("Disk full", "wait", restrictions.diskFull),
   named("Stalled", "wait", rollouts.stalled),
@@ -97,7 +99,7 @@ const ranking: readonly Rule[] = [
   named("Blocked", "wait", commits.quarantined, stoppedRelease),
   named("Schedule failed", "wait", failedSchedules, { topic: "hold" }),
   named("Data at risk", "wait", unkeptFiles),
-  named("Degraded", "wait", newErrors, "none"),
+  named("Degraded", "wait", withoutReminderDuringFault(newErrors), "none"),
   named("Degraded", "wait", failingProbes, "prolongs-outage"),
   named("Degraded", "wait", source.sourceUnreadable),
   named("Degraded", "wait", problems.remaining),

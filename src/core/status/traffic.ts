@@ -16,6 +16,7 @@ import { acceptable } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
 import { proposalState } from "./rollouts.ts"
+import { serverCause } from "./server-faults.ts"
 import { suspicionIn } from "./suspicions.ts"
 import { commandLine } from "./text.ts"
 
@@ -28,7 +29,7 @@ export const otherCrashLoop = (situation: Situation): Description | undefined =>
 function crashLoopIn(situation: Situation, regions: readonly Region[]): Description | undefined {
   const loop = crashLoopOf(situation.app, regions, situation.at)
   const region = loop && regions.find(({ stable }) => stable === loop.rollout)
-  const change = region && suspectedDataChange(situation, region)
+  const change = region && (serverCause(situation, region.name) ?? suspectedDataChange(situation, region))
   return change ? { ...loop, hint: joinSentences([change.sentence, change.action]) } : loop
 }
 
@@ -71,6 +72,7 @@ function errorsIn(situation: Situation, isProduction: boolean): readonly Descrip
     if (!errors || region.policy.production !== isProduction) return []
     const summary = `Requests in ${region.name} are failing: ${clause(errors.message)}`
     const cause =
+      serverCause(situation, region.name) ??
       suspicionIn(situation, region) ??
       suspectedReleaseCommand(situation, region) ??
       failingSide(situation, region) ??

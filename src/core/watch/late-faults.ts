@@ -1,3 +1,4 @@
+import { serverFaultIn } from "../conditions/server-fault.ts"
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { readyCount } from "../instances/pool-sizes.ts"
@@ -89,7 +90,8 @@ export const obstacleToRollback = (
 export function obstacleToLateAction(draft: Draft, rollout: Rollout): string | undefined {
   if (actionForHarm(rollout) !== "rollback") return "the decision table does not roll back for `history`"
   if (autonomyOf(draft, rollout, "rollback") !== "auto") return "autonomy.rollback is not auto"
-  return draft.state.releaseJob ? "a release command is running" : draft.limits.noAutomaticRollback
+  if (draft.state.releaseJob) return "a release command is running"
+  return serverFaultIn(draft, rollout.region) ?? draft.limits.noAutomaticRollback
 }
 
 /** The release is the cause: it is rolled back, or else an operator is asked to. */

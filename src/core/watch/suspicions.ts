@@ -1,3 +1,4 @@
+import { serverFaultIn } from "../conditions/server-fault.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { isReady } from "../instances/experiment-traffic.ts"
 import type { Symptom } from "../model/symptom.ts"
@@ -47,7 +48,9 @@ export function obstacleToExperiment(draft: Draft, rollout: Rollout): string | u
 export function obstacleToAnyExperiment(draft: Draft, rollout: Rollout): string | undefined {
   if ((rollout.experiments?.length ?? 0) >= maxExperiments)
     return `the limit of ${maxExperiments} experiments per release has been reached`
-  return draft.limits.killed ?? obstacleToPrevious(draft.state, rollout)
+  return (
+    draft.limits.killed ?? serverFaultIn(draft, rollout.region) ?? obstacleToPrevious(draft.state, rollout)
+  )
 }
 
 /** Undefined if the previous release is allowed and ready to take traffic. */
@@ -65,6 +68,7 @@ export function obstacleToContinue(draft: Draft, region: Region, rollout: Rollou
   return (
     draft.limits.killed ??
     (region.maintenance && "maintenance began") ??
+    serverFaultIn(draft, region.name) ??
     obstacleToPrevious(draft.state, rollout) ??
     (needsPool && !isKept ? "the previous release is no longer kept" : undefined)
   )

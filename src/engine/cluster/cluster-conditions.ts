@@ -19,6 +19,9 @@ import { type ClusterView, certificateProblemsIn } from "./cluster-view.ts"
 /** The time that a new instance usually needs until its probe passes. */
 const usualStart: Duration = 5_000
 
+/** With fewer free bytes, a database cannot even begin its next log file. */
+const exhaustedBelow = 32 * 1024 ** 2
+
 /** Records the conditions of servers and routers after an observation. */
 export function recordServerConditions(
   conditions: ConditionSet,
@@ -48,6 +51,7 @@ export function recordServerConditions(
         { kind: "engine-unreachable", server },
         runsContainersOn(state, server) ? engineProblem : undefined,
       )
+  recordMachineFaults(conditions, state, cluster)
   conditions.set({ kind: "responses-unreadable" }, unreadableResponses(cluster))
   conditions.set({ kind: "sessions-ignored" }, ignoredSessions(state, cluster))
   if (cluster.servers.has(backupServer))
@@ -65,6 +69,29 @@ export function recordServerConditions(
     Object.keys(cluster.problems).every((server) => cluster.servers.has(server) || !usesServer(state, server))
   )
     conditions.clearWhere(({ kind }) => kind === "files-unkept")
+}
+
+function recordMachineFaults(conditions: ConditionSet, state: Application, { servers }: ClusterView): void {
+  const found: Condition[] = []
+  for (const { server, diskFree, overload, groups } of servers.values()) {
+    const isFull = diskFree < exhaustedBelow
+    // The members of managed groups run on other machines than their agent.
+    if ((!isFull && overload === undefined) || groups || !usesServer(state, server)) continue
+    if (isFull)
+      found.push({ kind: "disk-exhausted", server, message: `the disk of server ${server} is full` })
+    if (overload !== undefined)
+      found.push({
+        kind: "server-overloaded",
+        server,
+        message: `server ${server} is overloaded (load ${overload})`,
+      })
+  }
+  conditions.clearWhere(
+    (known) =>
+      (known.kind === "disk-exhausted" || known.kind === "server-overloaded") &&
+      !found.some((one) => labelOf(one) === labelOf(known)),
+  )
+  for (const condition of found) conditions.add(condition)
 }
 
 function recordInterventions(conditions: ConditionSet, state: Application, { servers }: ClusterView): void {

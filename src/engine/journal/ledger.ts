@@ -7,6 +7,7 @@ import type { AppName } from "../../core/model/ids.ts"
 import type { Application } from "../../core/state/application.ts"
 import { emptyApplication } from "../../core/state/empty-application.ts"
 import type { Command, Fact, Input } from "../../core/state/input.ts"
+import type { Limits } from "../../core/state/limits.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { SerialQueue } from "../../lib/serial-queue.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
@@ -39,6 +40,7 @@ type LedgerCallbacks = {
   /** The servers' last reports of their free capacity. */
   readonly capacity?: () => ObservedCapacity
   readonly blockedJobs?: () => readonly string[]
+  readonly serverFaults?: () => Limits["serverFaults"]
   readonly hasBackup?: () => boolean
   /** For the status that notifications include. */
   readonly conditions?: () => readonly Condition[]
@@ -149,6 +151,7 @@ export class Ledger {
       const isKilled = wasKilled || this.#parts.killed()
       const decided = decide(this.state, input, {
         nothingNew: this.#parts.diskProblem(),
+        serverFaults: this.#callbacks.serverFaults?.(),
         killed: isKilled ? killSwitchSet : undefined,
         noAutomaticRollback: this.#budget.spent(input.at),
         slower: this.#budget.slower(input.at),

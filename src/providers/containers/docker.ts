@@ -32,10 +32,10 @@ import { attachTo } from "./attach.ts"
 import { bindMounts, type MountRoots } from "./bind-mounts.ts"
 import { changedFiles, changedSettings, changeOf } from "./compare.ts"
 import { DockerImages } from "./docker-images.ts"
-import { EngineOutages } from "./engine-outages.ts"
 import { execIn } from "./exec.ts"
 import { copyFrom, factsAt, filesOf, kindAt, namesIn, putLink, seesFolder, textAt } from "./files.ts"
 import { settingsOf } from "./image-settings.ts"
+import { OutsideEnds } from "./outside-ends.ts"
 import { demultiplex, EngineRefused, open } from "./wire.ts"
 
 export const ownerLabel = "immunity.agent"
@@ -85,7 +85,7 @@ class DockerEngine extends DockerImages implements Containers {
   readonly #mine = new Set<string>()
   /** To list a container's changes, Docker walks its whole image, which takes seconds of CPU time. */
   readonly #fileChanges = new Map<string, PacedCheck<Static<typeof Changes>>>()
-  readonly #outages: EngineOutages
+  readonly #ends: OutsideEnds
   readonly #fileAccess = new SerialQueue()
 
   constructor({
@@ -101,7 +101,7 @@ class DockerEngine extends DockerImages implements Containers {
     super(socket, owner, cacheFile)
     this.#host = host
     this.#priority = priority
-    this.#outages = new EngineOutages(socket)
+    this.#ends = new OutsideEnds(socket)
     this.#networkOf = networkOf
     this.#roots = {
       configurations: configurations === undefined ? undefined : resolve(configurations),
@@ -193,11 +193,11 @@ class DockerEngine extends DockerImages implements Containers {
 
   async find(name: string, signal: AbortSignal): Promise<Container | undefined> {
     const found = await this.#ours(name, signal)
-    return found && this.#outages.explain(containerOf(found, this.#host))
+    return found && this.#ends.explain(containerOf(found, this.#host))
   }
 
   problem(): string | undefined {
-    return this.#outages.problem
+    return this.#ends.problem
   }
 
   changes(): number | undefined {
@@ -206,7 +206,7 @@ class DockerEngine extends DockerImages implements Containers {
 
   async list(signal: AbortSignal): Promise<readonly Container[]> {
     return this.api.untilChange(`containers ${this.owner} ${this.#host}`, () =>
-      this.#outages.inList(this.#list(signal)),
+      this.#ends.inList(this.#list(signal)),
     )
   }
 

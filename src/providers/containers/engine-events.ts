@@ -12,6 +12,14 @@ const actions = {
   image: "delete untag",
 } satisfies Record<Kind, string>
 const retryMs = 5_000
+/** SIGHUP, SIGUSR1 and SIGUSR2 ask a program to reload its settings or to reopen its logs. */
+const reloadSignals = ["1", "10", "12"]
+
+type EngineEvent = {
+  readonly Type?: string
+  readonly Action?: string
+  readonly Actor?: { readonly ID?: string; readonly Attributes?: { readonly signal?: string } }
+}
 
 const bySocket = new Map<string, EngineEvents>()
 
@@ -27,6 +35,7 @@ class EngineEvents {
   readonly #counts = { container: 0, image: 0 }
   /** When the engine has last ended the connection, as it does when it stops. */
   interruptedAt = Number.NEGATIVE_INFINITY
+  readonly #stopped = new Set<string>()
   #isConnected = false
   #connectAt = 0
 
@@ -38,6 +47,11 @@ class EngineEvents {
   count(kind: Kind): number | undefined {
     if (performance.now() >= this.#connectAt) void this.#connect()
     return this.#isConnected ? this.#counts[kind] : undefined
+  }
+
+  /** Whether a command such as `docker stop` has told the container to end since its latest start. */
+  wasStopped(id: string): boolean {
+    return this.#stopped.has(id)
   }
 
   async #connect(): Promise<void> {
@@ -69,7 +83,15 @@ class EngineEvents {
     this.#counts.container++
     this.#counts.image++
     this.#isConnected = true
-    for await (const line of createInterface({ input: response }))
-      this.#counts[JSON.parse(line).Type === "image" ? "image" : "container"]++
+    for await (const line of createInterface({ input: response })) {
+      const event: EngineEvent = JSON.parse(line)
+      this.#counts[event.Type === "image" ? "image" : "container"]++
+      if (event.Type === "container") this.#noteStop(event)
+    }
+  }
+
+  #noteStop({ Action, Actor: { ID = "", Attributes } = {} }: EngineEvent): void {
+    if (Action === "start" || Action === "destroy") this.#stopped.delete(ID)
+    else if (Action === "kill" && !reloadSignals.includes(Attributes?.signal ?? "")) this.#stopped.add(ID)
   }
 }

@@ -200,6 +200,9 @@ export async function demultiplex(
   for await (const { data } of frames(response)) write(data)
 }
 
+/** Docker reports its own failure to read a log in a third stream, which is no output of the container. */
+const engineErrors = 3
+
 export async function* frames(
   response: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<{ readonly isStderr: boolean; readonly data: Uint8Array }> {
@@ -209,7 +212,7 @@ export async function* frames(
     while (rest.length >= 8) {
       const length = rest.readUInt32BE(4)
       if (rest.length < 8 + length) break
-      yield { isStderr: rest[0] === 2, data: rest.subarray(8, 8 + length) }
+      if (rest[0] !== engineErrors) yield { isStderr: rest[0] === 2, data: rest.subarray(8, 8 + length) }
       rest = rest.subarray(8 + length)
     }
   }

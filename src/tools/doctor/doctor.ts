@@ -8,6 +8,7 @@ import { storeAt, type Where } from "../../installation/backup.ts"
 import { foldersIn } from "../../installation/folders.ts"
 import { secretNames } from "../../installation/secret-files.ts"
 import { Client, serverUrl } from "../../lib/api-client.ts"
+import { reservedBytes } from "../../lib/disk.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line } from "../../lib/terminal.ts"
@@ -28,7 +29,6 @@ import { units } from "./units.ts"
 import { controlPlaneVersion, ownVersion, versionsOnServer } from "./versions.ts"
 
 const run = promisify(execFile)
-const minFreeBytes = 512 * 1024 * 1024
 
 export type DoctorOptions = PreflightOptions & { readonly server?: string; readonly json?: boolean }
 
@@ -223,7 +223,7 @@ function diskSpace(free: number | undefined): readonly Diagnosis[] {
   if (free === undefined) return []
   const message = `${Math.floor(free / 1024 / 1024)} MiB free on the store's disk`
   return [
-    free >= minFreeBytes
+    free >= reservedBytes
       ? { about: "disk", state: "well", says: message }
       : {
           about: "disk",

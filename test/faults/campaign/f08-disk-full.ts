@@ -46,7 +46,7 @@ async function fillDisk(findings: Findings, scale: Scale): Promise<void> {
 const mount = (dir: string): void => {
   const server = join(dir, "server")
   mkdirSync(server, { mode: agentFolderMode() })
-  execFileSync("mount", ["-t", "tmpfs", "-o", "size=600m,mode=711", "tmpfs", server])
+  execFileSync("mount", ["-t", "tmpfs", "-o", "size=850m,mode=711", "tmpfs", server])
 }
 
 const unmount = (dir: string): void => {

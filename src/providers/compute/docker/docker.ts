@@ -1,4 +1,4 @@
-import { lostWithEngine } from "../../../core/instances/lost-exit.ts"
+import { lostTo } from "../../../core/instances/lost-exit.ts"
 import type { Digest } from "../../../core/model/ids.ts"
 import type { UnkeptFiles } from "../../../core/model/unkept-files.ts"
 import { type ConfigurationPayload, payloadFor } from "../../../core/state/configuration-payload.ts"
@@ -502,7 +502,7 @@ function exitOf(container: Container, requested: boolean): Exit {
   const { exitCode: code, memoryLimit } = container
   const limit = memoryLimit === undefined ? "" : `: its limit is ${Math.round(memoryLimit / 1024 ** 2)} MB`
   if (requested) return { code, signal: undefined, because: "stopped on request" }
-  if (container.hasEndedWithEngine) return { ...lostWithEngine, code }
+  if (container.endedBy) return { ...lostTo[container.endedBy], code }
   if (container.outOfMemory) return { code, signal: "SIGKILL", because: `out of memory${limit}` }
   // Podman does not report the lack of memory, but nothing else ends a container of ours with this code.
   if (code === 137)

@@ -1,5 +1,5 @@
 import { join } from "node:path"
-import { lostWithEngine } from "../../../core/instances/lost-exit.ts"
+import { lostExit, lostTo } from "../../../core/instances/lost-exit.ts"
 import { endedMember, type MemberFacts, nextStartStep } from "../../../core/model/compose/start-order.ts"
 import type { Duration } from "../../../core/model/time.ts"
 import type { Exit } from "../../../core/state/events.ts"
@@ -168,9 +168,7 @@ export class Group {
 
   #fail(name: string, seen: Seen): Promise<void> {
     const container = seen.get(name)
-    const exit: Exit = container
-      ? exitOf(container)
-      : { code: undefined, signal: undefined, because: "was removed" }
+    const exit: Exit = container ? exitOf(container) : lostExit("was removed")
     const isStart = this.record.phase === "starting" && this.record.members.length > 1
     const hint =
       isStart && exit.code === 0 && !exit.lost
@@ -253,8 +251,8 @@ export class Group {
 }
 
 /** `because` continues the container's name. */
-function exitOf({ exitCode: code, outOfMemory, memoryLimit, hasEndedWithEngine }: Container): Exit {
-  if (hasEndedWithEngine) return { ...lostWithEngine, code }
+function exitOf({ exitCode: code, outOfMemory, memoryLimit, endedBy }: Container): Exit {
+  if (endedBy) return { ...lostTo[endedBy], code }
   const limit = memoryLimit === undefined ? "" : ` at its limit of ${Math.round(memoryLimit / 1024 ** 2)} MB`
   if (outOfMemory) return { code, signal: "SIGKILL", because: `ran out of memory${limit}` }
   return code === 137

@@ -2,6 +2,7 @@ import { closeSync, openSync } from "node:fs"
 import { chmod, chown, mkdir, readdir, readFile } from "node:fs/promises"
 import { constants } from "node:os"
 import { join } from "node:path"
+import { lostTo } from "../../../core/instances/lost-exit.ts"
 import type { AppName } from "../../../core/model/ids.ts"
 import { nodeVariable } from "../../../core/model/node-variable.ts"
 import type { Difference, Exit } from "../../../core/state/events.ts"
@@ -310,7 +311,8 @@ class ProcessCompute implements Compute {
     if (!running && !record.exit) {
       // The kernel shows the end of a process slightly before its parent receives the exit code.
       await Promise.race([this.#exits.get(spec.id), this.#parts.clock.sleep(1_000)])
-      await this.#ended(spec.id, await this.#recordedExit(spec.id))
+      const isFromEarlierBoot = record.scope !== undefined && record.scope !== pidScope()
+      await this.#ended(spec.id, isFromEarlierBoot ? lostTo.reboot : await this.#recordedExit(spec.id))
     }
     const descriptors = running ? this.#descriptors.countsOf(spec.id) : undefined
     return {

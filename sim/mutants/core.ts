@@ -34,8 +34,8 @@ export const coreMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/operations/restore-destination.ts", {
     "a rollback keeps values that wait at a gate": [
-      "keepConfig ? withServingConfiguration(draft, region, stored, selected) : stored",
-      "keepConfig ? selected : stored",
+      "withServingValues(draft, region, stored, selected, kept)",
+      'kept === "all" ? selected : stored',
       {
         needs: ['"rollback-keep-config"'],
         scenario: "a rollback keeps the configuration while a value is pending",

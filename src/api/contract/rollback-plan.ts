@@ -3,6 +3,8 @@ import { type Static, Type } from "typebox"
 export const RollbackPlan = Type.Object({
   /** The release that will serve; absent if a first release is removed. */
   release: Type.Optional(Type.String()),
+  /** The value of `to` that carries out this plan. It differs from `release` if present values are kept. */
+  to: Type.Optional(Type.String()),
   /** Present if the rollback only ends this rollout, which is in progress. */
   rollout: Type.Optional(Type.Number()),
   regions: Type.Array(Type.String()),

@@ -1,17 +1,30 @@
 import { decide } from "../../core/decide.ts"
 import type { Refusal } from "../../core/evolve/draft.ts"
 import { evolve } from "../../core/evolve.ts"
-import { buildOf, changedKeys, changesBetween, commitOf } from "../../core/model/configuration.ts"
+import {
+  buildOf,
+  changedKeys,
+  changesBetween,
+  commitOf,
+  rotatedSecrets,
+} from "../../core/model/configuration.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { serverWithout } from "../../core/releases/artifact-retention.ts"
 import { commitsSince } from "../../core/releases/data-barrier.ts"
 import { usesOtherDatabase } from "../../core/releases/database-switch.ts"
+import {
+  commandToUndoValues,
+  defaultTarget,
+  namedTarget,
+  previousIn,
+} from "../../core/releases/rollback-target.ts"
 import type { Application, Region, Release } from "../../core/state/application.ts"
 import type { Event } from "../../core/state/events.ts"
 import type { Command } from "../../core/state/input.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
 import { activeIn, displacedIn, productionRegions, servedIn, stableIn } from "../../core/state/places.ts"
+import type { Rollout } from "../../core/state/rollout.ts"
 import { isSound } from "../../core/state/soundness.ts"
 import type { RollbackPlan } from "../contract/rollback-plan.ts"
 import { releaseCommandConsequences } from "./release-command.ts"
@@ -45,8 +58,16 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
   const kept = Object.values(app.releases).filter(({ id }) => id === selected?.release)
   const migrating = after.rollouts[app.releaseJob?.rollout ?? 0]
   const names = regions.map(({ name }) => name)
+  const isDefault = command.type === "rollback-app" && command.to === undefined
+  const chosen = selected && targetOf(app, command)
+  const undo =
+    isDefault &&
+    chosen &&
+    replaced.some(({ id }) => buildOf(id) !== buildOf(chosen.release)) &&
+    commandToUndoValues(app)
   return {
     release,
+    to: chosen && command.type === "rollback-app" ? shortCommit(chosen.release) : undefined,
     rollout: selected ? undefined : aborted?.rollout,
     regions: names,
     commits,
@@ -61,6 +82,8 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
       keys.length === 0
         ? "the configuration does not change"
         : `configuration keys that change: ${keys.join(", ")}${"keepConfig" in command && command.keepConfig ? "" : " (--keep-config keeps the values that are serving)"}`,
+      ...(target ? secretConsequences(app, after, replaced, target, chosen) : []),
+      ...(undo ? [`the latest change was one of values alone; to undo only that, run: ${undo}`] : []),
       ...regions.flatMap((region) => {
         const to = destinations.find((one) => one.region === region.name)?.release
         return to ? settingConsequences(app, region, to) : []
@@ -83,6 +106,38 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
       ...events.flatMap(safeguardOf),
     ],
   }
+}
+
+/** The rollout whose release a command returns to, before present values are added to it. */
+function targetOf(app: Application, command: Rollback): Rollout | undefined {
+  if (command.type === "rollback") {
+    const region = app.regions.find(({ stable }) => stable === command.rollout)
+    return region && previousIn(app, region)
+  }
+  const target = command.to === undefined ? defaultTarget(app) : namedTarget(app, command.to)
+  return target && "code" in target ? undefined : target
+}
+
+/** Says which replaced secrets stay, and which return. */
+function secretConsequences(
+  app: Application,
+  after: Application,
+  replaced: readonly Release[],
+  target: Release,
+  chosen: Rollout | undefined,
+): readonly string[] {
+  const revived = new Set([
+    ...replaced.flatMap(({ configuration }) => rotatedSecrets(target.configuration, configuration)),
+    ...rotatedSecrets(after.configuration, app.configuration),
+  ])
+  const original = app.releases[chosen?.release ?? ""]
+  const kept = original ? rotatedSecrets(original.configuration, target.configuration) : []
+  const isOtherCode = replaced.some(({ id }) => buildOf(id) !== buildOf(target.id))
+  const warning = `CAREFUL: the replaced value of ${[...revived].join(", ")} serves again`
+  return [
+    ...(kept.length > 0 ? [`secrets that keep their new values: ${kept.join(", ")}`] : []),
+    ...(revived.size > 0 ? [isOtherCode ? warning : `${warning}, and the code stays as it is`] : []),
+  ]
 }
 
 /** The migrations since the target that their trial found to break the release before them. */

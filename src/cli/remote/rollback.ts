@@ -4,7 +4,7 @@ import { exit } from "../../lib/exit.ts"
 import { line, print } from "../../lib/terminal.ts"
 import { consent } from "../consent.ts"
 import { send } from "./declared.ts"
-import { type ActionOptions, buildIn, followRollout, timeoutOf, until } from "./follow.ts"
+import { type ActionOptions, followRollout, timeoutOf, until } from "./follow.ts"
 import { client } from "./target.ts"
 
 export type RollbackOptions = ActionOptions & { readonly to?: string; readonly keepConfig?: boolean }
@@ -25,7 +25,7 @@ export async function rollbackApp(app: string, options: RollbackOptions): Promis
     plan.rollout === undefined
       ? await send(options, "rollback-app", {
           app,
-          to: to ?? (keepConfig && plan.release ? buildIn(plan.release) : plan.release),
+          to: to ?? plan.to ?? plan.release,
           keepConfig,
           reason,
         })

@@ -137,3 +137,22 @@ export function replacedSecrets(
   const secrets = new Set([...secretKeys(before), ...secretKeys(after)])
   return Object.keys(before).filter((key) => secrets.has(key) && !same(before[key], after[key]))
 }
+
+/** The secrets that have another value than before, in any region. Those that were only added or removed are left out. */
+export function rotatedSecrets(from: Configuration, to: Configuration): readonly string[] {
+  const regions = new Set([...Object.keys(from.regions), ...Object.keys(to.regions)])
+  // No region has an empty name, so it stands for those without values of their own.
+  const keys = ["", ...regions].flatMap((region) =>
+    replacedSecrets(from, to, region).filter((key) => Object.hasOwn(valuesIn(to, region), key)),
+  )
+  return [...new Set(keys)]
+}
+
+/** An earlier configuration with the present values of its secrets, because the old ones may have leaked or been revoked. */
+export function withRotatedSecrets(earlier: Configuration, present: Configuration): Configuration {
+  const rotated = rotatedSecrets(earlier, present)
+  return reconfigured(
+    earlier,
+    changesBetween(earlier, present).filter(({ key }) => rotated.includes(key)),
+  )
+}

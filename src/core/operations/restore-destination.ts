@@ -1,6 +1,6 @@
 import type { Draft } from "../evolve/draft.ts"
 import { latestServing } from "../instances/traffic.ts"
-import { buildOf, sameValues } from "../model/configuration.ts"
+import { buildOf, type Configuration, sameValues, withRotatedSecrets } from "../model/configuration.ts"
 import type { RolloutNumber } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
@@ -12,6 +12,16 @@ import { headRelease } from "../state/newest-release.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { isSound } from "../state/soundness.ts"
+
+/** Which of the present values a rollback keeps. The others return to those of its target. */
+export type KeptValues = "all" | "secrets" | "none"
+
+export const valuesAfterRollback = (
+  kept: KeptValues,
+  earlier: Configuration,
+  present: Configuration,
+): Configuration =>
+  kept === "all" ? present : kept === "secrets" ? withRotatedSecrets(earlier, present) : earlier
 
 /** The release that a rollback restores in one region. `origin`: its place in that region's history. */
 type Destination = {
@@ -29,12 +39,12 @@ export function destinationIn(
   region: Region,
   target: Rollout,
   selected: Release,
-  keepConfig: boolean,
+  kept: KeptValues,
 ): Destination | undefined {
-  const rollout = rolloutToRestore(draft.state, region, target, keepConfig, draft.at)
+  const rollout = rolloutToRestore(draft.state, region, target, kept === "all", draft.at)
   const stored = rollout && draft.state.releases[rollout.release]
   if (!stored) return undefined
-  const release = keepConfig ? withServingConfiguration(draft, region, stored, selected) : stored
+  const release = withServingValues(draft, region, stored, selected, kept)
   return { region, release, origin: originOf(rollout) }
 }
 
@@ -65,20 +75,27 @@ function rolloutToRestore(
   )
 }
 
-/** The release of the same artifact with the values that serve the region; created if necessary. */
-function withServingConfiguration(draft: Draft, region: Region, stored: Release, selected: Release): Release {
+/** The release of the same artifact with the kept values, as the region serves them; created if necessary. */
+function withServingValues(
+  draft: Draft,
+  region: Region,
+  stored: Release,
+  selected: Release,
+  kept: KeptValues,
+): Release {
   const { state } = draft
   const serving = state.releases[latestServing(state, region)?.release ?? ""]
   if (!serving) return stored
+  const values = valuesAfterRollback(kept, stored.configuration, serving.configuration)
+  if (kept !== "all" && sameValues(values, stored.configuration)) return stored
   const sound = Object.values(state.releases).filter((release) => isSound(state, release))
   const existing = [selected, serving, stored, ...sound].find(
-    ({ id, configuration }) =>
-      buildOf(id) === buildOf(stored.id) && sameValues(configuration, serving.configuration),
+    ({ id, configuration }) => buildOf(id) === buildOf(stored.id) && sameValues(configuration, values),
   )
   if (existing) return existing
   // A release can only be created with the current configuration.
   const because = `the rollback keeps the values that serve ${region.name}`
-  adoptConfiguration(draft, serving.configuration, because)
+  adoptConfiguration(draft, values, because)
   const release = withCurrentConfiguration(draft, stored, because)
   adoptConfiguration(draft, state.configuration, `these changes have not reached ${region.name} yet`)
   return release

@@ -135,6 +135,124 @@ describe("a rollback to a retained release", () => {
   })
 })
 
+describe("a replaced secret", () => {
+  const policy = oneRegion()
+  const setSecret = (world: CoreWorld, key: string, sealed: string | undefined) =>
+    world.dispatch({
+      type: "configure",
+      changes: [{ key, region: undefined, value: sealed === undefined ? undefined : { sealed } }],
+      reason,
+    })
+  const live = (world: CoreWorld) => {
+    const { id = "", configuration } = world.state.releases[world.stableRelease("prod") ?? ""] ?? {}
+    return [id.slice(0, 2), configuration?.common, world.state.configuration.common]
+  }
+  const withToken = (commit: string, sealed: string) => [commit, { TOKEN: { sealed } }, { TOKEN: { sealed } }]
+
+  function beforeLeak() {
+    const world = served(policy)
+    setSecret(world, "TOKEN", "old")
+    world.allTheWay()
+    return world
+  }
+
+  /** b2 has leaked the token, and the new one is about to be rolled out. */
+  function rotating() {
+    const world = beforeLeak()
+    release(world, "b2", policy)
+    setSecret(world, "TOKEN", "new")
+    return world
+  }
+
+  it("stays replaced when the code goes back, also in the rollback of a later release", () => {
+    const world = rotating()
+    world.allTheWay()
+    world.dispatch({ type: "rollback-app", reason })
+    world.settle()
+    expect(live(world)).toEqual(withToken("a1", "new"))
+    unlockAll(world)
+    release(world, "c3", policy)
+    world.dispatch({ type: "rollback-app", reason })
+    world.settle()
+    expect(live(world)).toEqual(withToken("a1", "new"))
+  })
+
+  it("stays replaced, while other values and removed keys return", () => {
+    const world = beforeLeak()
+    setSecret(world, "OLD_KEY", "needed")
+    world.allTheWay()
+    release(world, "b2", policy)
+    setSecret(world, "OLD_KEY", undefined)
+    setSecret(world, "TOKEN", "new")
+    setKey(world, "LOG", "debug")
+    world.allTheWay()
+    world.dispatch({ type: "rollback-app", reason })
+    world.settle()
+    expect(live(world)[1]).toEqual({ TOKEN: { sealed: "new" }, OLD_KEY: { sealed: "needed" } })
+  })
+
+  it.each([{ type: "rollback", rollout: 4 } as const, { type: "rollback-app", to: "b200" } as const])(
+    "that was mistyped is undone by one command: %j",
+    (command) => {
+      const world = rotating()
+      world.allTheWay()
+      world.dispatch({ ...command, reason })
+      world.settle()
+      expect(live(world)).toEqual(withToken("b2", "old"))
+    },
+  )
+
+  it("does not return by default where there is no previous code", () => {
+    const world = beforeLeak()
+    setSecret(world, "TOKEN", "new")
+    world.allTheWay()
+    expect(world.dispatch({ type: "rollback-app", reason }).refused?.message).toContain(
+      "To undo only the latest change of values, run: immunity rollback papi --to a100000.c1",
+    )
+  })
+
+  it("that is still being rolled out makes the operator choose", () => {
+    const world = rotating()
+    world.settle()
+    expect(world.dispatch({ type: "rollback-app", reason }).refused?.message).toMatch(
+      /--to a100000.c1 .*papi#4/,
+    )
+    world.dispatch({ type: "rollback-app", to: "a100000.c1", reason })
+    world.settle()
+    expect(live(world)).toEqual(withToken("a1", "new"))
+  })
+
+  /** The new token and b2 are in one rollout, because a hotfix does not wait for new values to go first. */
+  function withCommit() {
+    const world = beforeLeak()
+    world.push("b2", policy)
+    world.settle()
+    setSecret(world, "TOKEN", "new")
+    world.dispatch({ type: "deploy", commit: "b200", hotfix: true, reason })
+    for (let turn = 0; turn < 20 && !active(world, "prod")?.release.endsWith(".c2"); turn++) world.turn()
+    expect(active(world, "prod")?.release).toMatch(/^b2.*c2$/)
+    return world
+  }
+
+  it("that came with a commit does not return with the kept pool", () => {
+    const world = withCommit()
+    world.allTheWay()
+    world.dispatch({ type: "rollback", rollout: newest(world, "prod").number, reason })
+    world.settle()
+    expect(live(world)).toEqual(withToken("a1", "new"))
+  })
+
+  it("is rolled out alone after the commit that it came with was rolled back automatically", () => {
+    const world = withCommit()
+    world.faults = { neverHealthy: new Set([active(world, "prod")?.release ?? ""]) }
+    world.turn(400_000)
+    world.settle()
+    unlockAll(world)
+    world.allTheWay()
+    expect(live(world)).toEqual(withToken("a1", "new"))
+  })
+})
+
 describe("a rollback in a gated region", () => {
   const gate = { expires: 86_400_000, notAuthor: true }
   const valuesIn = (world: CoreWorld, region: string) =>

@@ -1,8 +1,20 @@
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
+import { latestServing } from "../instances/traffic.ts"
+import { buildOf, sameValues } from "../model/configuration.ts"
 import { shortCommit } from "../model/ids.ts"
 import { serverWithout } from "../releases/artifact-retention.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
-import { availableTargets, namedTarget, pendingRollback, previousIn } from "../releases/rollback-target.ts"
+import {
+  availableTargets,
+  changesOnlyValues,
+  commandToUndoValues,
+  defaultTarget,
+  namedTarget,
+  pendingRollback,
+  previousCodeIn,
+  previousIn,
+  secretsRotatedSince,
+} from "../releases/rollback-target.ts"
 import { adoptConfiguration, select, withCurrentConfiguration } from "../releases/selection.ts"
 import { rollBackDisplaced } from "../rollout/displace.ts"
 import { lock } from "../rollout/lock.ts"
@@ -16,12 +28,12 @@ import { activeIn, isDisplaced, productionRegions, stableIn } from "../state/pla
 import { scaleForRollback } from "../state/process-types.ts"
 import { allTraffic, isOpen, type Rollout, underway } from "../state/rollout.ts"
 import { nextAttempt } from "./promotion.ts"
-import { destinationIn } from "./restore-destination.ts"
+import { destinationIn, type KeptValues, valuesAfterRollback } from "./restore-destination.ts"
 import { rollback } from "./rollout-commands.ts"
 
 type Request = Omit<Extract<Command, { type: "rollback-app" }>, "type">
 
-/** Returns production to the named release. Without a name, it undoes the latest change there. */
+/** Returns production to the named release. Without a name, it ends the rollout there, or returns to the previous code. */
 export function rollbackApp(draft: Draft, request: Request): Refusal | undefined {
   const refused = rollbackProduction(draft, request)
   const migrating = draft.rollout(draft.state.releaseJob?.rollout ?? 0)
@@ -59,19 +71,34 @@ function rollbackProduction(draft: Draft, request: Request): Refusal | undefined
       "bad-request",
       `--keep-config needs --to while rollout ${started.number} is in progress. ${availableTargets(state)}`,
     )
-  if (started) return rollback(draft, started, request.reason)
-  return pendingRollback(state) ?? restorePrevious(draft, regions, request)
+  if (started) return ambiguityOf(state, started) ?? rollback(draft, started, request.reason)
+  return pendingRollback(state) ?? restorePrevious(draft, defaultTarget(state), regions, request)
 }
 
-/** Rolls back one rollout; from the stored artifact if it serves and its predecessor no longer runs. */
+/** While a new secret is rolled out, either the code has leaked the old one, or the new one is mistyped. */
+function ambiguityOf(app: Application, rollout: Rollout): Refusal | undefined {
+  const region = app.regions.find(({ name }) => name === rollout.region)
+  const code = region && previousCodeIn(app, region)
+  const secrets = secretsRotatedSince(app, app.rollouts[rollout.from ?? 0], rollout)
+  if (!code || secrets.length === 0 || !changesOnlyValues(app, rollout)) return undefined
+  return refuse(
+    "wrong-phase",
+    `rollout ${rollout.number} is replacing ${secrets.join(", ")}, so choose what to undo. To return to the previous code and keep the new value, run: immunity rollback ${app.app} --to ${shortCommit(code.release)} --reason WHY. To keep the old value, run: immunity rollback ${app.app}#${rollout.number} --reason WHY`,
+  )
+}
+
+/** Rolls back one rollout; from the stored artifact if it serves, and its predecessor has stopped or has old secrets. */
 export function rollbackRollout(draft: Draft, rollout: Rollout, reason: string): Refusal | undefined {
   const { state } = draft
   const own = draft.region(rollout.region)
   if (isReplacingData(state) && rollout.phase.name === "succeeded")
     return refuse("wrong-phase", `${describeReplacement(state)}; try again when that has finished`)
   if (isDisplaced(state, rollout) && rollBackDisplaced(draft, rollout.region, reason)) return undefined
+  const fallback = draft.rollout(fallbackPool(state, rollout) ?? 0)
+  const hasOldSecrets =
+    !changesOnlyValues(state, rollout) && secretsRotatedSince(state, fallback, rollout).length > 0
   const needsArtifact =
-    own?.stable === rollout.number && own.active === undefined && fallbackPool(state, rollout) === undefined
+    own?.stable === rollout.number && own.active === undefined && (!fallback || hasOldSecrets)
   if (!needsArtifact || !productionRegions(state).includes(own)) {
     const refused = rollback(draft, rollout, reason)
     // A release command outlives a cancelled rollout, so it may be all that is left to stop.
@@ -80,14 +107,25 @@ export function rollbackRollout(draft: Draft, rollout: Rollout, reason: string):
   const isAffected = (region: Region): boolean =>
     region === own ||
     (rollout.policy.rollback.scope === "production" && stableIn(state, region)?.release === rollout.release)
-  return restorePrevious(draft, productionRegions(state).filter(isAffected), { reason })
+  return restorePrevious(draft, previousIn(state, own), productionRegions(state).filter(isAffected), {
+    reason,
+  })
 }
 
-function restorePrevious(draft: Draft, regions: readonly Region[], request: Request): Refusal | undefined {
-  const first = regions.find(({ stable }) => stable !== undefined)
-  const target = first && previousIn(draft.state, first)
-  if (target) return restore(draft, target, regions, request)
-  return refuse("not-allowed", `there is no older release to roll back to. ${availableTargets(draft.state)}`)
+function restorePrevious(
+  draft: Draft,
+  target: Rollout | undefined,
+  regions: readonly Region[],
+  request: Request,
+): Refusal | undefined {
+  const { state } = draft
+  const refusal = target
+    ? restore(draft, target, regions, request)
+    : refuse("not-allowed", `there is no older release to roll back to. ${availableTargets(state)}`)
+  const undo = refusal && commandToUndoValues(state)
+  return undo
+    ? refuse(refusal.code, `${refusal.message}. To undo only the latest change of values, run: ${undo}`)
+    : refusal
 }
 
 /** Returns a region to the release that served the data of a snapshot. The secrets that are serving stay. */
@@ -106,9 +144,14 @@ function restore(
   const stored = state.releases[target.release]
   if (!stored) return refuse("unknown", `${shortCommit(target.release)} is no longer retained`)
   // Regions converge on this release. Values that a region does not serve yet reach it through its gate.
-  const selected = keepConfig ? withCurrentConfiguration(draft, stored, reason) : stored
+  const kept = keepConfig ? "all" : keptByDefault(state, stored, candidates)
+  const values = valuesAfterRollback(kept, stored.configuration, state.configuration)
+  const because = `rollback to ${shortCommit(stored.id)}: ${reason}`
+  const isUnchanged = sameValues(values, stored.configuration)
+  if (!isUnchanged) adoptConfiguration(draft, values, because)
+  const selected = isUnchanged ? stored : withCurrentConfiguration(draft, stored, reason)
   const destinations = candidates.flatMap(
-    (region) => destinationIn(draft, region, target, selected, keepConfig) ?? [],
+    (region) => destinationIn(draft, region, target, selected, kept) ?? [],
   )
   const moves = destinations.filter(({ region, release }) => !isAt(state, region, release))
   if (moves.length === 0)
@@ -119,7 +162,6 @@ function restore(
   // Production regions share their data, including those that stay as they are.
   const barrier = dataBarrier(state, selected.id, productionRegions(state), draft.at, "unjudged")
   if (barrier && !withData) return barrier
-  const because = `rollback to ${shortCommit(stored.id)}: ${reason}`
   const restored = new Set(destinations.map(({ release }) => release.id))
   for (const region of candidates) {
     rollBackDisplaced(draft, region.name, because)
@@ -144,6 +186,12 @@ function restore(
     }
   }
   return undefined
+}
+
+/** A return to other values of the serving code is meant to undo them, as after a mistyped password. */
+function keptByDefault(app: Application, target: Release, regions: readonly Region[]): KeptValues {
+  const replaced = regions.flatMap((region) => latestServing(app, region) ?? [])
+  return replaced.every(({ release }) => buildOf(release) === buildOf(target.id)) ? "none" : "secrets"
 }
 
 /** Whether a region serves only this release, or will once its rollback is complete. */

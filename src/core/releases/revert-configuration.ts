@@ -7,10 +7,11 @@ import {
   sameValues,
 } from "../model/configuration.ts"
 import { shortCommit } from "../model/ids.ts"
-import type { Application } from "../state/application.ts"
+import type { Application, Release } from "../state/application.ts"
 import { stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { configurationBase, isSound } from "../state/soundness.ts"
+import { changesOnlyValues, secretsRotatedSince } from "./rollback-target.ts"
 import { withCurrentConfiguration } from "./selection.ts"
 
 /** The changes that would undo the settings which a rollout introduced in its region. */
@@ -30,11 +31,20 @@ export function undoingSettings(
 export function revertConfiguration(draft: Draft, rollout: Rollout, isAutomatic = false): void {
   const { state } = draft
   const stopped = state.releases[rollout.release]
-  const rotated = isAutomatic ? rotatedElsewhere(state, rollout) : []
+  // The code is the likelier cause, and may be why the secret was replaced. The new value gets a rollout of its own.
+  const withCode = changesOnlyValues(state, rollout)
+    ? []
+    : secretsRotatedSince(state, state.rollouts[rollout.from ?? 0], rollout)
+  const rotated = [...withCode, ...(isAutomatic ? rotatedElsewhere(state, rollout) : [])]
   const changes = undoingSettings(state, rollout).filter(({ key }) => !rotated.includes(key))
   // A later change may complete or correct this one, so it is judged on its own.
   if (stopped && !sameValues(stopped.configuration, state.configuration)) return carryOver(draft)
-  if (!stopped || changes.length === 0) return
+  if (stopped && changes.length > 0) revert(draft, stopped, changes)
+  if (withCode.length > 0) carryOver(draft)
+}
+
+function revert(draft: Draft, stopped: Release, changes: readonly ConfigChange[]): void {
+  const { state } = draft
   // Production has already accepted these settings, and only a lagging region has not.
   const isProven = state.regions.some(({ policy, stable = 0 }) => {
     const serving = state.releases[state.rollouts[stable]?.release ?? ""]

@@ -1,5 +1,5 @@
 import { type Refusal, refuse } from "../evolve/draft.ts"
-import { buildOf, commitOf } from "../model/configuration.ts"
+import { buildOf, commitOf, rotatedSecrets } from "../model/configuration.ts"
 import { type ReleaseId, type RolloutNumber, shortCommit } from "../model/ids.ts"
 import type { Application, Quarantine, Region } from "../state/application.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
@@ -34,17 +34,65 @@ export function retainedRollouts(
 }
 
 /** The last good release before the one that serves a region. */
-export function previousIn(app: Application, region: Region): Rollout | undefined {
+export const previousIn = (app: Application, region: Region): Rollout | undefined => earlierIn(app, region)[0]
+
+/** The same, but of another build, so that changes of values alone are passed over. */
+export function previousCodeIn(app: Application, region: Region): Rollout | undefined {
+  const serving = buildOf(stableIn(app, region)?.release ?? "")
+  return earlierIn(app, region).find(({ release }) => buildOf(release) !== serving)
+}
+
+/** The good releases that led to the one that serves a region, newest first. */
+function earlierIn(app: Application, region: Region): readonly Rollout[] {
   const serving = stableIn(app, region)
-  return (
-    serving &&
-    retainedRollouts(app, [region]).find(
-      (rollout) =>
-        originOf(rollout) < originOf(serving) &&
-        rollout.release !== serving.release &&
-        !app.quarantine[rollout.release],
-    )
+  if (!serving) return []
+  const rollbacks = Object.values(app.rollouts).filter(
+    (one) => one.region === region.name && one.purpose === "restore" && one.phase.name === "succeeded",
   )
+  const wasUndone = (rollout: Rollout): boolean =>
+    rollbacks.some((later) => later.number > rollout.number && originOf(later) < originOf(rollout))
+  return retainedRollouts(app, [region]).filter(
+    (rollout) =>
+      originOf(rollout) < originOf(serving) &&
+      rollout.release !== serving.release &&
+      !app.quarantine[rollout.release] &&
+      !wasUndone(rollout),
+  )
+}
+
+/** The target of a rollback that names none: the previous code, or without any, the previous values unless a secret would return. */
+export function defaultTarget(app: Application): Rollout | undefined {
+  const region = productionRegions(app).find(({ stable }) => stable !== undefined)
+  const serving = region && stableIn(app, region)
+  if (!region || !serving) return undefined
+  const previous = previousIn(app, region)
+  return (
+    previousCodeIn(app, region) ??
+    (secretsRotatedSince(app, previous, serving).length > 0 ? undefined : previous)
+  )
+}
+
+export function secretsRotatedSince(
+  app: Application,
+  older: Rollout | undefined,
+  newer: Rollout,
+): readonly string[] {
+  const before = app.releases[older?.release ?? ""]
+  const after = app.releases[newer.release]
+  return before && after ? rotatedSecrets(before.configuration, after.configuration) : []
+}
+
+/** Whether a rollout brought the build that its region was serving, with other values. */
+export const changesOnlyValues = ({ rollouts }: Application, { from = 0, release }: Rollout): boolean =>
+  buildOf(rollouts[from]?.release ?? "") === buildOf(release)
+
+/** The command that undoes production's latest change, if that changed only values. */
+export function commandToUndoValues(app: Application): string | undefined {
+  const [serving] = productionRegions(app).flatMap((region) => stableIn(app, region) ?? [])
+  const previous = serving && app.rollouts[serving.from ?? 0]
+  return previous && serving.purpose === "deploy" && changesOnlyValues(app, serving)
+    ? `immunity rollback ${app.app} --to ${shortCommit(previous.release)} --reason WHY`
+    : undefined
 }
 
 /** `name`: such as `7be2d4e` or `7be2d4e.b2.c3`. The release of that name goes before its reconfigurations and rebuilds. */

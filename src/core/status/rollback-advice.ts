@@ -1,11 +1,13 @@
-import { buildOf } from "../model/configuration.ts"
 import type { Instant } from "../model/time.ts"
 import { isIrreversible } from "../releases/data-barrier.ts"
 import { describeIrreversibleChange } from "../releases/irreversible-change.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
+import { commandToUndoValues, previousCodeIn } from "../releases/rollback-target.ts"
 import type { Application } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
+import { productionRegions } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { joinSentences } from "./description.ts"
 import { acceptable } from "./operator-actions.ts"
 
 /**
@@ -19,16 +21,19 @@ export function rollbackAdvice(
   lead: string,
   isExplained = false,
 ): string | undefined {
-  const { number, phase, release, from = 0 } = rollout
+  const { number, phase } = rollout
   const isAccepted = (command: Command): boolean => acceptable(app, [command], at).length > 0
   const obstacle = phase.name === "succeeded" ? obstacleToReturn(app, "after-rollout", rollout) : undefined
-  const hasNewCode = buildOf(app.rollouts[from]?.release ?? release) !== buildOf(release)
-  if (
-    obstacle?.kind === "secret" &&
-    hasNewCode &&
-    isAccepted({ type: "rollback-app", keepConfig: true, reason: "WHY" })
+  const hasCodeToUndo = productionRegions(app).some(
+    (region) => region.stable === number && previousCodeIn(app, region),
   )
-    return `To roll back the code and keep the new secrets, run: immunity rollback ${app.app} --keep-config --reason WHY`
+  if (obstacle?.kind === "secret" && hasCodeToUndo && isAccepted({ type: "rollback-app", reason: "WHY" })) {
+    const undo = commandToUndoValues(app)
+    return joinSentences([
+      `To return to the previous code and keep the new secrets, run: immunity rollback ${app.app} --reason WHY`,
+      undo && `If a new value is wrong, undo it with: ${undo}`,
+    ])
+  }
   const isSingle = isAccepted({ type: "rollback", rollout: number, reason: "WHY" })
   // A rollback of the application also cancels a rollout that is queued in the region.
   if (!isSingle && !isAccepted({ type: "rollback-app", reason: "WHY" })) return undefined

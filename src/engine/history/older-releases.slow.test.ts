@@ -67,7 +67,7 @@ function rotateWithCommit(world: CoreWorld) {
 describe.each<[string, (world: CoreWorld) => void, string]>([
   ["a rotated secret", (world) => setSecret(world, "new"), "has the replaced value of API_KEY"],
   ["a removed secret", (world) => setSecret(world, undefined), "has the replaced value of API_KEY"],
-  ["a secret that arrived with a commit", rotateWithCommit, "immunity rollback papi --keep-config"],
+  ["a secret that arrived with a commit", rotateWithCommit, "keep the new secrets"],
   ["a hotfix that a later commit overtook", overtakeHotfix(1), "releases before b200000 were closed"],
   ["a hotfix behind sixty later commits", overtakeHotfix(60), "releases before b200000 were closed"],
   [

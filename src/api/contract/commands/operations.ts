@@ -24,12 +24,12 @@ export const operationCommands = {
           Type.String({
             pattern: "^[0-9a-fA-F]{4,64}(\\.b[0-9]{1,9})?(\\.c[0-9]{1,9})?$",
             title: "release",
-            description: "a release such as 7be2d4e or 7be2d4e.c3; by default, the previous one",
+            description: "a release such as 7be2d4e or 7be2d4e.c3; by default, the previous code",
           }),
         ),
         keepConfig: Type.Optional(
           Type.Boolean({
-            description: "keep the configuration and secrets that are serving instead of the release's own",
+            description: "keep all values that are serving, and not only the secrets that were replaced",
           }),
         ),
       },

@@ -1,15 +1,9 @@
+import type { CrashRecord } from "../model/crash-record.ts"
 import { mapValues } from "../model/map-values.ts"
 import { thresholds } from "../model/thresholds.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Instance } from "../state/application.ts"
-import {
-  type CrashRecord,
-  crashesOf,
-  isOrderly,
-  keptRounds,
-  lastRunOf,
-  stableAfter,
-} from "../state/crashes.ts"
+import { crashesOf, isOrderly, keptRounds, lastRunOf, stableAfter } from "../state/crashes.ts"
 import type { Event } from "../state/events.ts"
 import { originalOf } from "../state/places.ts"
 import { typeOf, web } from "../state/process-types.ts"

@@ -1,6 +1,7 @@
 import type { BuiltImage } from "../model/built-image.ts"
 import type { CheckReport } from "../model/commit-checks.ts"
 import type { ConfigChange, RoutePassword } from "../model/configuration.ts"
+import type { Blame } from "../model/crash-record.ts"
 import type {
   AppName,
   CommitId,
@@ -29,7 +30,6 @@ import type {
   Source,
 } from "../state/application.ts"
 import type { AlertEvent } from "./alerts.ts"
-import type { Blame } from "./crashes.ts"
 import type { ExternalEvent } from "./external.ts"
 import type { LostArtifactEvent } from "./lost-artifacts.ts"
 import type { MigrationStepEvent, SnapshotRestoreEvent } from "./migration-trial.ts"

@@ -1,6 +1,5 @@
-import { uptime } from "node:os"
+import { machineStartedAt } from "../../lib/boot-id.ts"
 import type { Container } from "../../ports/containers.ts"
-import { startOf } from "../compute/proc.ts"
 import { eventsOf } from "./engine-events.ts"
 import { EngineUnreachable } from "./wire.ts"
 
@@ -50,12 +49,4 @@ export class OutsideEnds {
     if (ranAt <= Math.max(this.#failedAt, events.interruptedAt)) return "engine"
     return events.wasStopped(id) ? "command" : "itself"
   }
-}
-
-/** The start of the first process, so that the reboot of a system container counts too. */
-function machineStartedAt(): number {
-  const ticks = process.platform === "linux" ? Number(startOf(1) ?? 0) : 0
-  const startedAt = Date.now() - uptime() * 1_000 + ticks * 10
-  // Some containers show their own uptime beside the host's ticks.
-  return Math.min(startedAt, performance.timeOrigin)
 }

@@ -129,6 +129,10 @@ export class ApplicationLoop implements Holding {
         ofKind(this.conditions.all, "job-blocked")
           .filter(isProblem)
           .map(({ job }) => job),
+      workingFor: (instance: string) =>
+        [...this.cluster.servers.values()]
+          .flatMap(({ instances }) => instances)
+          .find(({ id }) => id === instance)?.workingFor,
       serverFaults: () => serverFaultsAmong(this.conditions.all),
       capacity: () => capacityIn(this.cluster, this.#refusedForCapacity, this.conditions.all),
     }

@@ -36,6 +36,8 @@ export type AgentInstance = Pick<InstanceFacts, "group" | "crashes" | "leaving">
   readonly exit: Exit | undefined
   readonly memory: number | undefined
   readonly cpuSeconds?: number | undefined
+  /** For a worker: the time since it has finished starting, or 0 until then. */
+  readonly workingFor?: Duration | undefined
   /** Open descriptors other than sockets, in all of its processes. */
   readonly openFiles?: number | undefined
   /** Outgoing connections, such as to a database; accepted connections do not count. */

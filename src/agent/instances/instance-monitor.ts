@@ -13,6 +13,7 @@ import { concerning, RecentKills } from "./instance-interventions.ts"
 import { logFields } from "./instance-launcher.ts"
 import { memoryExceeded } from "./memory-limit.ts"
 import { Probe } from "./probes.ts"
+import { WorkerStarts } from "./worker-starts.ts"
 
 type Status = Pick<AgentInstance, "state" | "exit" | "probe" | "misconfigured" | "unresponsive">
 
@@ -30,6 +31,7 @@ export class InstanceMonitor {
   readonly #probes = new Map<string, Probe>()
   /** The exit reasons of instances that were stopped for exceeding their memory. */
   readonly #outOfMemory = new Map<string, string>()
+  readonly #workerStarts = new WorkerStarts()
   readonly #stopping = new Set<string>()
   readonly #lost = new Map<string, RunningInstance>()
   readonly #closed = new AbortController()
@@ -72,6 +74,9 @@ export class InstanceMonitor {
       startedAt: instance.startedAt,
       memory: instance.memory,
       cpuSeconds: instance.cpuSeconds,
+      ...(this.#context.state.spec(instance.id)?.spec.run.health.runs && {
+        workingFor: this.#workerStarts.workingFor(instance, this.#context.clock.now()),
+      }),
       openFiles: instance.openFiles,
       connections: instance.connections,
       // Elsewhere the log is a copy, whose size says nothing while copying is interrupted.
@@ -126,6 +131,7 @@ export class InstanceMonitor {
     this.#probes.get(id)?.stop()
     this.#probes.delete(id)
     this.#stopping.delete(id)
+    this.#workerStarts.forget(id)
     this.#outOfMemory.delete(id)
     this.#lost.delete(id)
   }

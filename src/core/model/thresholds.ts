@@ -221,6 +221,12 @@ export const thresholdTable = {
       "Shortest window for a release with workers",
       "Workers have work to do without any request.",
     ),
+    workerStart: threshold(
+      minutes(2),
+      "time",
+      "Longest wait for a worker to finish starting, before that window begins",
+      "A worker with a backlog never becomes idle.",
+    ),
     afterProof: threshold(
       15_000,
       "time",

@@ -27,7 +27,7 @@ import { isRehearsing } from "./rehearsal.ts"
 import { isBehindTheData, skipReleaseCommand, startReleaseCommand } from "./release-command.ts"
 import { rollBackAtLast } from "./rollback.ts"
 import { failStage } from "./stand-ins.ts"
-import { hasUnsteadyWorker, workersAreReady } from "./workers.ts"
+import { hasUnsteadyWorker, hasUnwatchedWorker, workersAreReady } from "./workers.ts"
 
 /** Advances a rollout as far as its own facts allow; the caller repeats it until nothing follows. */
 export function progress(draft: Draft, rollout: Rollout, region: Region): void {
@@ -91,7 +91,7 @@ function succeed(draft: Draft, rollout: Rollout, because: string): void {
   if (Math.min(observed, targets) < all - 0.01 || !region || !agreed(region)) return
   if (!live(rollout, region).some(({ state }) => state === "ready") || !workersAreReady(rollout, region))
     return
-  if (hasUnsteadyWorker(rollout, draft.at)) return
+  if (hasUnsteadyWorker(rollout, draft.at) || hasUnwatchedWorker(draft, rollout, region)) return
   const before = addressesOf(draft.state, region)
   reportDataLeftBehind(draft, rollout)
   draft.conclude({ type: "rollout-succeeded", rollout: rollout.number }, because)

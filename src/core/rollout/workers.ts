@@ -1,4 +1,6 @@
+import type { Draft } from "../evolve/draft.ts"
 import { readyCount } from "../instances/pool-sizes.ts"
+import { thresholds } from "../model/thresholds.ts"
 import type { Instant } from "../model/time.ts"
 import type { Region } from "../state/application.ts"
 import { crashesOf, stableAfter } from "../state/crashes.ts"
@@ -24,3 +26,17 @@ export const hasUnsteadyWorker = (rollout: Rollout, now: Instant): boolean =>
     if (!series?.hasRelapsed || !latest || sizeOf(rollout, name) === 0) return false
     return now < (restartAt(rollout, name) ?? latest.at) + stableAfter
   })
+
+/** Whether a worker has been watched too briefly since it finished starting. It counts as healthy long before that. */
+export function hasUnwatchedWorker({ at, limits }: Draft, rollout: Rollout, region: Region): boolean {
+  const { phase } = rollout
+  if (phase.name !== "baking" || !judgesWorkers(rollout)) return false
+  const { withWorkers, workerStart } = thresholds.earlyEnd
+  // A worker that keeps restarting itself on purpose must not hold the rollout for ever.
+  if (at >= phase.since + workerStart + withWorkers) return false
+  const needed = Math.min(withWorkers, phase.window.needed)
+  return Object.values(region.instances).some(
+    ({ id, pool, retired }) =>
+      pool === rollout.number && !retired && (limits.workingFor?.(id) ?? needed) < needed,
+  )
+}

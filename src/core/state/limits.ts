@@ -1,6 +1,6 @@
 import type { ObservedCapacity } from "../model/capacity.ts"
-import type { JobId, ServerName } from "../model/ids.ts"
-import type { Instant } from "../model/time.ts"
+import type { InstanceId, JobId, ServerName } from "../model/ids.ts"
+import type { Duration, Instant } from "../model/time.ts"
 
 /** Present limits from outside the application, as sentences; an absent one does not apply. */
 export type Limits = {
@@ -20,6 +20,8 @@ export type Limits = {
   readonly hasBackup?: (() => boolean) | undefined
   /** Local time in a time zone; the core has no calendar of its own. */
   readonly local?: ((at: Instant, zone: string) => LocalTime) | undefined
+  /** The time since a worker has finished starting, or 0 until then; undefined if its agent cannot tell. */
+  readonly workingFor?: ((instance: InstanceId) => Duration | undefined) | undefined
   /** The jobs that no server could be asked to start. */
   readonly blockedJobs?: readonly JobId[] | undefined
   /** The servers' last reports of their free capacity. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { newest, oneRegion, release, running, served, unlockAll } from "../../testing/core-scenarios.ts"
 import type { CoreWorld } from "../../testing/core-world.ts"
+import { verdict } from "../../testing/core-world.ts"
 
 const reason = "test"
 const procfile = oneRegion({
@@ -33,6 +34,24 @@ describe("background processes", () => {
     world.dispatch({ type: "rollback-app", reason })
     run()
     expect(running(world)).toEqual(["clock a1", "web a1", "web a1", "worker a1"])
+  })
+
+  it.each([
+    ["have run for a minute since they finished starting", 60_000, 0],
+    ["have had three minutes, if they never finish", 0, 180_000],
+  ])("keep the rollout open until they %s", (_, workingFor, later) => {
+    const world = served(procfile)
+    world.limits = { workingFor: () => 0 }
+    world.push("b2", procfile)
+    for (let i = 0; i < 5; i++) {
+      world.settle()
+      world.evaluate([verdict("ok", true)])
+    }
+    expect(newest(world, "prod").phase.name).toBe("baking")
+    world.limits = { workingFor: () => workingFor }
+    world.turn(later)
+    world.evaluate([verdict("ok", true)])
+    expect(newest(world, "prod").phase.name).toBe("succeeded")
   })
 
   it("roll back the whole release when they keep crashing", () => {

@@ -41,6 +41,7 @@ type LedgerCallbacks = {
   readonly capacity?: () => ObservedCapacity
   readonly blockedJobs?: () => readonly string[]
   readonly serverFaults?: () => Limits["serverFaults"]
+  readonly workingFor?: Limits["workingFor"]
   readonly hasBackup?: () => boolean
   /** For the status that notifications include. */
   readonly conditions?: () => readonly Condition[]
@@ -157,6 +158,7 @@ export class Ledger {
         slower: this.#budget.slower(input.at),
         alpha: this.#parts.falseAlarms?.alpha(input.at),
         local: localTime,
+        workingFor: this.#callbacks.workingFor,
         hasBackup: this.#callbacks.hasBackup,
         capacity: this.#callbacks.capacity?.(),
         blockedJobs: this.#callbacks.blockedJobs?.(),

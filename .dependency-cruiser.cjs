@@ -26,7 +26,7 @@ const layers = {
   "src/lib/": base,
   "src/protocol/": base,
   "src/router/": [
-    "src/core/model/(visits|grpc-status|word-lists|interventions)",
+    "src/core/model/(visits|grpc-status|word-lists|interventions|repeats)",
     "src/core/responses/",
     "src/lib/",
     "src/protocol/",

@@ -139,7 +139,11 @@ export class HistoryRules {
       this.#findings.violated("I39", `${count} suspicions of rollout ${number} led to experiments`)
   }
 
-  #obstacle(state: Application, { region, release }: Rollout, experiment: Experiment): string | undefined {
+  #obstacle(
+    state: Application,
+    { region, release, phase }: Rollout,
+    experiment: Experiment,
+  ): string | undefined {
     const { killSwitch, timeline } = this.#world
     if (killSwitch && timeline.now - this.#findings.killedAt > 6_000) return "under the kill switch"
     if (state.regions.some(({ name, maintenance }) => name === region && maintenance))
@@ -148,7 +152,7 @@ export class HistoryRules {
     if (experiment === "retrial" || experiment === "recheck") return undefined
     if (state.releases[release]?.irreversible) return "although it is irreversible"
     if (state.closures?.some(({ commit }) => commit === commitOf(release))) return "although it is a hotfix"
-    const action = experiment === "comparison" ? "rollback" : "halt"
+    const action = phase.name === "succeeded" ? "rollback" : "halt"
     return this.#plan?.history?.manual === action ? `although autonomy.${action} is manual` : undefined
   }
 
@@ -191,14 +195,11 @@ export class HistoryRules {
 
   /** Whether experiments were allowed and possible, and no operator or outage interfered. */
   #mustBeFound(state: Application, rollout: Rollout): boolean {
-    const { history, procfile, strategy, init } = this.#plan ?? {}
+    const { history, init } = this.#plan ?? {}
     if (init && (init.traits.includes("migrates") || init.requestsPerSecond === 0)) return false
-    // With a Procfile the kept pool expires before a late fault begins.
-    const isKept = strategy !== "recreate" && !(procfile && this.#natureOf(rollout) === "fails-late")
     return (
       regionPolicy(rollout).production &&
       rollout.from !== undefined &&
-      isKept &&
       history?.manual === undefined &&
       !state.releases[rollout.release]?.irreversible &&
       this.#world.scenario.happenings.every(({ kind }) => harmless.includes(kind))
@@ -256,7 +257,7 @@ export class HistoryRules {
     const route = this.#world.server.tables[state.app]?.routes.find(
       (known) => known.route === `${state.app}/${region.name}`,
     )
-    const compared = stable?.suspicion?.step === "comparison" ? stable.from : undefined
+    const compared = ["comparison", "swap"].includes(stable?.suspicion?.step ?? "") ? stable?.from : undefined
     for (const pool of region.kept)
       if (pool !== compared && route?.pools.some((known) => known.pool === `r${pool}` && known.weight > 0))
         add("I40", `the kept pool ${pool} has traffic outside a comparison`, reaction)

@@ -1496,7 +1496,7 @@ responses.rehearse:
   see: analysis/rehearsal.md
   example: true
 responses.deny:
-  about: Paths, optionally with a query, that a rehearsal never requests.
+  about: Paths, optionally with a query, that a rehearsal never requests, and that are never repeated after a failure.
   rollback: unused
   loses: []
   example: ["/reports/*"]

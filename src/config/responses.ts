@@ -30,18 +30,22 @@ export function responsesMetric(file: File): readonly MetricPolicy[] {
 
 /** Whether the key is only about rehearsals or, without a mirror, only declares intended changes. */
 function needsNoMirror(
-  { accept, paths, every, rehearse }: NonNullable<File["responses"]>,
+  { accept, paths, every, rehearse, deny }: NonNullable<File["responses"]>,
   regions: File["regions"],
 ): boolean {
   if (every !== undefined) return false
   const hasMirror = regions.some(({ mirror }) => mirror)
   if (rehearse !== undefined) return !hasMirror || (accept ?? paths) === undefined
+  if (deny !== undefined && (accept ?? paths) === undefined) return true
   return accept !== undefined && paths === undefined && !hasMirror
 }
 
-export function rehearsalPolicy(file: File, regions: readonly RegionPolicy[]): Pick<Policy, "rehearsal"> {
+export function rehearsalPolicy(
+  file: File,
+  regions: readonly RegionPolicy[],
+): Pick<Policy, "rehearsal" | "neverRepeated"> {
   const { responses, signals } = file
-  if (!responses?.rehearse) return {}
+  if (!responses?.rehearse) return responses?.deny ? { neverRepeated: responses.deny } : {}
   const { paths = [], deny = [] } = responses
   const isOn = (signal: "content" | "protection"): boolean =>
     signals === "none" || signals?.[signal] !== false
@@ -65,14 +69,6 @@ export function responsesProblems({
 }: File): readonly { readonly path: readonly (string | number)[]; readonly message: string }[] {
   if (!responses) return []
   const problems: { readonly path: readonly (string | number)[]; readonly message: string }[] = []
-  if (responses.deny && responses.rehearse === undefined)
-    return [
-      {
-        path: ["deny"],
-        message:
-          "responses.deny applies to rehearsals, which are off; add rehearse: true, or use mirror.deny for mirrored requests",
-      },
-    ]
   if (needsNoMirror(responses, regions)) return problems
   if (judge !== undefined && judge !== "sequential")
     problems.push({

@@ -46,6 +46,7 @@ const facts: ReadonlySet<string> = new Set<Fact["type"]>([
   "evaluated",
   "assessed",
   "usage-assessed",
+  "workers-assessed",
   "errors-found",
   "analyzed",
   "status-changed",

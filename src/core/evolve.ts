@@ -13,7 +13,7 @@ import { evolveLostArtifacts, withoutFailedRecovery } from "./evolve/evolve-lost
 import { evolveMigrationStep } from "./evolve/evolve-migration-steps.ts"
 import { evolveMigrationTrial, evolveSnapshotRestore } from "./evolve/evolve-migration-trial.ts"
 import { openedBy, previewProtected, protectedBy, withPasswordsKept } from "./evolve/evolve-passwords.ts"
-import { becameReady, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
+import { becameReady, condemned, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
 import { evolveQueueHalt } from "./evolve/evolve-queue-halt.ts"
 import {
   commitOf,
@@ -336,6 +336,8 @@ function happened(app: Application, recorded: Recorded): Application {
     case "experiment-started":
     case "harm-reported":
     case "diversion-widened":
+    case "repeat-started":
+    case "repeat-ended":
     case "errors-announced":
     case "suspicion-ended":
       return withPreviousKept(
@@ -407,11 +409,7 @@ function happened(app: Application, recorded: Recorded): Application {
           : { ...instance, condemned: `modified: ${event.differences[0]?.path ?? "its files"}` },
       )
     case "instance-condemned":
-      return inInstance(replacing(app, event.hung && event.instance, at), event, (instance) => ({
-        ...instance,
-        condemned: event.because,
-        ...(event.freshFirst ? { freshFirst: true } : {}),
-      }))
+      return condemned(app, event, at)
     case "instance-retired":
       return inInstance(app, event, (instance) => ({ ...instance, retired: { at, because: event.because } }))
     case "instance-released":

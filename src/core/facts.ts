@@ -47,6 +47,7 @@ import { handleAssessment } from "./watch/follow-watch.ts"
 import { handleComparison } from "./watch/late-comparison.ts"
 import { announceErrors } from "./watch/new-errors.ts"
 import { handleUsage } from "./watch/usage-faults.ts"
+import { handleWorkerErrors } from "./watch/worker-faults.ts"
 
 /** Applies a reported fact. A fact that is known already or no longer matters adds no events. */
 export function handleFact(draft: Draft, fact: Fact): undefined {
@@ -118,6 +119,9 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       return undefined
     case "usage-assessed":
       handleUsage(draft, fact.assessment)
+      return undefined
+    case "workers-assessed":
+      handleWorkerErrors(draft, fact.assessment)
       return undefined
     case "status-changed":
       for (const { event, because } of fact.changes)

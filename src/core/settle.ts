@@ -42,6 +42,9 @@ import { type Rollout, regionPolicy } from "./state/rollout.ts"
 import { blockOf } from "./state/soundness.ts"
 import { limitSuspicions } from "./watch/follow-watch.ts"
 import { watchCrashes } from "./watch/recurring-crashes.ts"
+import { followRepeats } from "./watch/repeats.ts"
+import { followFault } from "./watch/shared-harm.ts"
+import { followSwapByHealth } from "./watch/swap-health.ts"
 
 /** More rounds than any real state needs; past this, a loop between rules is reported as an error. */
 const enoughRounds = 200
@@ -58,8 +61,11 @@ const onActive =
 const regionRules: readonly RegionRule[] = [
   beginRestore,
   restoreWhileStopped,
+  followSwapByHealth,
   limitSuspicions,
   excuseCrashes,
+  followRepeats,
+  onActive(followFault),
   stopUncheckable,
   ...[gates, followMaintenance, followOutage].map(onActive),
   watchCrashes,

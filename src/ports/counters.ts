@@ -1,6 +1,7 @@
 import type { InstanceId } from "../core/model/ids.ts"
 import type { Intervention } from "../core/model/interventions.ts"
 import type { Histogram } from "../core/model/measurement.ts"
+import type { RepeatResult } from "../core/model/repeats.ts"
 import type { EndpointCounts } from "../core/model/signals.ts"
 import type { Instant } from "../core/model/time.ts"
 import type { MirroredRequest } from "../core/responses/copied.ts"
@@ -69,6 +70,8 @@ export type RouterCounters = {
         readonly failedAt?: Readonly<Record<string, number>> | undefined
         /** The latest uses of endpoints, by the router's clock. A reading may repeat those of the one before. */
         readonly uses?: readonly (ReportedUse & { readonly id: number })[] | undefined
+        /** The latest round of repeats that the router has finished. */
+        readonly repeated?: RepeatResult | undefined
         /** Anonymous requests that several clients have made, while a rehearsal is due. */
         readonly popular?: readonly AnonymousRequest[] | undefined
         /** With `sticky: address`: the address from which all recent requests came. */

@@ -64,6 +64,14 @@ const optionReaders: { readonly [K in keyof RouteOptionValues]: Reader<RouteOpti
       strip: flag,
     }),
   ),
+  repeat: object({
+    round: wholeNumber,
+    request: wholeNumber,
+    type: word,
+    failing: optional(word),
+    working: optional(word),
+    deny: list(string),
+  }),
 }
 
 const readOptions: Reader<RouteOptions> = object(

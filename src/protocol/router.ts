@@ -1,4 +1,5 @@
 import type { Intervention } from "../core/model/interventions.ts"
+import type { RepeatResult } from "../core/model/repeats.ts"
 import type { UnservedPath } from "../core/model/route-options.ts"
 import type { MirroredRequest } from "../core/responses/copied.ts"
 import type { AnonymousRequest } from "../core/responses/repeatable.ts"
@@ -130,6 +131,8 @@ export type RouteStats = {
   readonly endpoints?: EndpointStats | undefined
   /** Failed requests by endpoint, ordered by recent failures; absent before the first one. */
   readonly failedAt?: Readonly<Record<string, number>> | undefined
+  /** The latest round of repeats that has ended. */
+  readonly repeated?: RepeatResult | undefined
   /** The latest uses of endpoints, oldest first, if the route has `usage`. */
   readonly uses?: readonly UseJson[] | undefined
 }

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { onTestFinished } from "vitest"
 import type { Intervention } from "../core/model/interventions.ts"
+import type { RepeatResult } from "../core/model/repeats.ts"
 import { PortRange } from "../lib/port-range.ts"
 import type { Fence, PoolTable, RouteTable, UnservedPath } from "../protocol/route-table.ts"
 import type { CountersJson, MirrorStats, UseJson } from "../protocol/router.ts"
@@ -52,6 +53,7 @@ export type SeenStats = {
         readonly mirror?: MirrorStats
         readonly interventions?: readonly Intervention[]
         readonly uses?: readonly UseJson[]
+        readonly repeated?: RepeatResult
       }
     >
   >

@@ -239,6 +239,10 @@ export function titleOf(event: Event): string {
       return `Worse than before the release: ${causeLabels[event.cause]}`
     case "errors-announced":
       return "New error announced"
+    case "repeat-started":
+      return "Repeating a failed request"
+    case "repeat-ended":
+      return "Repeats ended"
     case "diversion-widened":
       return "Experiment widened"
     case "suspicion-ended":

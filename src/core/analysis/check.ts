@@ -1,5 +1,6 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
+import { isReady } from "../instances/experiment-traffic.ts"
 import type { Gap, Hint } from "../model/finding.ts"
 import type { Instant } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
@@ -29,7 +30,7 @@ export type Check = {
   readonly phase: Underway
   /** Undefined until a step has its traffic, when only a regression counts. */
   readonly window: Window | undefined
-  /** False during a bake whose routes are unknown: the release may have no traffic, so nothing may end it. */
+  /** False without a ready instance, and during a bake whose routes are unknown: nothing may then end the window. */
   readonly hasKnownTraffic: boolean
   /** The window has passed, and no verdict asks for more time. */
   readonly isOver: boolean
@@ -58,7 +59,9 @@ export function checkOf(draft: Draft, result: AnalysisFact): Check | undefined {
   const window = windowOf(rollout, phase, result)
   const fact = window || !("window" in phase) ? result : { ...result, observed: phase.window.observed }
   const isBake = fact.stage === "baking"
-  const hasKnownTraffic = !isBake || !fact.routesUnknown
+  const region = draft.region(rollout.region)
+  const hasKnownTraffic =
+    region !== undefined && isReady(region, rollout.number) && (!isBake || !fact.routesUnknown)
   // No experiment starts while requests are only mirrored, so nothing would end the wait.
   const history =
     fact.stage === "mirroring"
@@ -99,7 +102,7 @@ export function checkOf(draft: Draft, result: AnalysisFact): Check | undefined {
     ),
     hints,
     gaps: [...(fact.gaps ?? []), ...(history?.gaps ?? [])],
-    rampBudget: fact.sourceBroken || isPending ? undefined : rampBudget,
+    rampBudget: fact.sourceBroken || isPending || !hasKnownTraffic ? undefined : rampBudget,
     sufficiency: isFixed ? undefined : sufficiencyOf(rollout, phase, fact, withUnmeasured, hints),
   }
 }

@@ -231,7 +231,7 @@ describe("a window with thin traffic", () => {
     withVerdict("error_rate", { logEvidence: 1, canary: { value: requests / 20, samples: 20 } })
 
   it.each<[string, Partial<Load>, number]>([
-    ["open tabs keep all traffic on the baseline", { more: onBaseline(1.5) }, 55],
+    ["open tabs keep all traffic on the baseline", { more: onBaseline(1.5) }, 100],
     ["the baseline's instances differ", withVerdict("latency_p50", { advisory: "they differ" }), 55],
     ["the latency leans towards worse", withVerdict("latency_p95", { logEvidence: 1 }), 55],
     ["new instances are still cold", withVerdict("latency_p50", { pending: true }), 55],

@@ -48,8 +48,12 @@ export function sufficiencyOf(
   const untilChecked = rollout.hasEnoughEvidence ? earlyEnd.afterProof : earlyEnd.withTraffic
   const untilDue = isLeftToUse ? 0 : timeUntilDue(rollout, phase, traffic)
   const hasWorkers = !rollout.hasEnoughEvidence && Boolean(rollout.policy.processes?.length)
+  // The router gives the canary the next page that a user opens.
+  const awaitsUser =
+    phase.name === "shifting" && traffic.canary === 0 && requestsIn(traffic) > 0 && !hasNoUsers
   const remaining = Math.max(
     hasWorkers ? earlyEnd.withWorkers - observed : 0,
+    awaitsUser ? earlyEnd.withHint - observed : 0,
     isLeftToUse ? timeForConcerns(rollout, traffic, verdicts, hints) : 0,
     hasNoUsers ? 0 : Math.min(untilIdle, Math.max(untilChecked - observed, untilDue)),
   )

@@ -37,6 +37,21 @@ export function becameReady(
   })
 }
 
+export function condemned(
+  app: Application,
+  event: Extract<Event, { type: "instance-condemned" }>,
+  at: Instant,
+): Application {
+  const marked = inInstance(replacing(app, event.hung && event.instance, at), event, (instance) => ({
+    ...instance,
+    condemned: event.because,
+    ...(event.freshFirst ? { freshFirst: true } : {}),
+  }))
+  return event.controlFor === undefined
+    ? marked
+    : inPool(marked, event.controlFor, (rollout) => ({ ...rollout, restartedAt: at }))
+}
+
 /** Counts an attempt to replace this instance, if one is named. */
 export function replacing(app: Application, hung: InstanceId | undefined, at: Instant): Application {
   const pool = hung === undefined ? undefined : poolOf(app, hung)

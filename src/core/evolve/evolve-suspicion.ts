@@ -5,7 +5,14 @@ import { acceptEntry } from "../responses/accepted.ts"
 import type { Application } from "../state/application.ts"
 import type { Recorded } from "../state/events.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { type AnySymptom, isAboutFailures, isShutDown, type SuspicionEvent } from "../state/suspicion.ts"
+import {
+  type AnySymptom,
+  isAboutFailures,
+  isExperimenting,
+  isShutDown,
+  needsPrevious,
+  type SuspicionEvent,
+} from "../state/suspicion.ts"
 import { inPool, inRegion } from "./update.ts"
 
 export function evolveSuspicion(rollout: Rollout, event: SuspicionEvent, { at, because }: Recorded): Rollout {
@@ -22,6 +29,18 @@ export function evolveSuspicion(rollout: Rollout, event: SuspicionEvent, { at, b
         ...(step === "comparison" && { recomparedAt: at }),
       }
     }
+    case "repeat-started": {
+      const { symptom, on } = event
+      const endpoint = symptom.changes[0]?.endpoint ?? ""
+      const repeatedReads = [...(rollout.repeatedReads ?? []), { endpoint, at }]
+      const repeat = { symptom, on, since: at }
+      return isExperimenting(rollout) ? { ...rollout, repeat } : { ...rollout, repeat, repeatedReads }
+    }
+    case "repeat-ended": {
+      const { repeat, ...others } = rollout
+      const lastRepeat = { since: repeat?.since ?? at, endedAt: at }
+      return { ...others, lastRepeat, ...(event.outcome === "shared" && { sharedAt: at }) }
+    }
     case "harm-reported": {
       const { cause, symptom } = event
       return {
@@ -36,7 +55,10 @@ export function evolveSuspicion(rollout: Rollout, event: SuspicionEvent, { at, b
     case "suspicion-ended": {
       if (!before) return rest
       const { symptom, step } = before
-      const wasIncident = isAboutFailures(symptom) && (step === "reported" || symptom.kind !== "usage")
+      const wasIncident =
+        symptom.kind === "crashes"
+          ? step === "recheck"
+          : isAboutFailures(symptom) && (step === "reported" || symptom.kind !== "usage")
       return ended(wasIncident ? { ...rest, recoveredAt: at } : rest, symptom, event.dismissed === true, at)
     }
     default:
@@ -46,18 +68,18 @@ export function evolveSuspicion(rollout: Rollout, event: SuspicionEvent, { at, b
 
 function ended(rollout: Rollout, symptom: AnySymptom, isDismissed: boolean, at: Instant): Rollout {
   const { dismissed = [], dismissedChanges = [] } = rollout
-  if (symptom.kind !== "usage")
-    return isDismissed ? { ...rollout, dismissed: [...dismissed, symptom.kind] } : rollout
+  if (symptom.kind !== "usage" && isDismissed) return { ...rollout, dismissed: [...dismissed, symptom.kind] }
+  if (symptom.kind !== "usage") return symptom.kind === "new-error" ? { ...rollout, clearedAt: at } : rollout
   return isDismissed
     ? { ...rollout, dismissedChanges: [...dismissedChanges, ...symptom.changes.map(acceptEntry)] }
     : { ...rollout, clearedAt: at }
 }
 
-/** A diversion after the rollout needs the previous release, so its pool is kept again if it was released. */
+/** Keeps the previous release's pool again if it was released, and an experiment after the rollout needs it. */
 export function withPreviousKept(app: Application, number: RolloutNumber): Application {
   const rollout = app.rollouts[number]
   const region = app.regions.find(({ stable }) => stable === number)
-  const from = rollout?.suspicion?.step === "diversion" ? rollout.from : undefined
+  const from = rollout && needsPrevious(rollout) ? rollout.from : undefined
   if (!region || from === undefined || region.kept.includes(from)) return app
   const kept = inRegion(app, region.name, (known) => ({ ...known, kept: [from, ...known.kept] }))
   return inPool(kept, number, (known) => ({ ...known, hasRestartedPrevious: true }))

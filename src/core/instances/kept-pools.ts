@@ -7,9 +7,10 @@ import { activeIn, stableIn } from "../state/places.ts"
 import { isSingleton, web } from "../state/process-types.ts"
 import { cannotStart } from "../state/restarts.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { isExperimenting, usageSuspicionOf } from "../state/suspicion.ts"
+import { isExperimenting } from "../state/suspicion.ts"
 import { shortageFor } from "./capacity.ts"
 import { waitsForItsServer } from "./servers.ts"
+import { runsAlone } from "./swap.ts"
 import { isLeaving } from "./traffic.ts"
 
 /** When `run.keepFor` ends for the region's previous pools, which also hold back contract steps; undefined: never. */
@@ -35,7 +36,7 @@ export function keptPoolRestartsAt(app: Application, region: Region, rollout: Ro
 
 export function expireKeptPools(draft: Draft, region: Region): void {
   const stable = stableIn(draft.state, region)
-  if (!stable || region.kept.length === 0 || (usageSuspicionOf(stable) && isExperimenting(stable))) return
+  if (!stable || region.kept.length === 0 || isExperimenting(stable) || stable.repeat) return
   if (stable.hasRestartedPrevious)
     draft.conclude(
       { type: "pools-released", region: region.name },
@@ -48,15 +49,16 @@ export function expireKeptPools(draft: Draft, region: Region): void {
     )
 }
 
-/** Why a live release's predecessor cannot be started beside it from its artifact; undefined if it can. */
+/** Why a release's predecessor cannot be started from its artifact, beside it or in its place; undefined if it can. */
 export function whyPreviousCannotStart(draft: Draft, rollout: Rollout): string | undefined {
   const { state, limits } = draft
   const [region, previous] = [draft.region(rollout.region), draft.rollout(rollout.from ?? 0)]
   const release = previous && state.releases[previous.release]
-  if (!region || !previous || region.stable !== rollout.number || isSingleton(previous, web))
-    return "the previous release is not running"
+  const isReplaced = region?.stable === rollout.number || isSingleton(rollout, web)
+  if (!region || !previous || !isReplaced) return "the previous release is not running"
   if (!release || artifactGone(state, release)) return "the previous release is no longer retained"
   if (state.quarantine[release.id]) return "the previous release is quarantined"
+  if (runsAlone(state, rollout)) return undefined
   const shortage = limits.capacity && shortageFor(state, limits.capacity, region, previous)
   return shortage && "there is no capacity to start the previous release"
 }

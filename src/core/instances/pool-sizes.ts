@@ -1,12 +1,13 @@
 import type { Application, Instance, Region } from "../state/application.ts"
 import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
 import { isPausing } from "../state/pause.ts"
-import { activeIn, awaitsReleaseCommand } from "../state/places.ts"
+import { activeIn, awaitsReleaseCommand, runningIn, stableIn } from "../state/places.ts"
 import { isSingleton, processOf, sizeOf, typeOf, web } from "../state/process-types.ts"
 import { type Rollout, type Underway, underway } from "../state/rollout.ts"
-import { isShutDown } from "../state/suspicion.ts"
+import { isShutDown, isSwapped } from "../state/suspicion.ts"
 import { instancesFor } from "./schedule.ts"
 import { waitsForItsServer } from "./servers.ts"
+import { runsAlone } from "./swap.ts"
 import { isLeaving, latestServing, trafficStep } from "./traffic.ts"
 
 export const instancesOf = ({ instances }: Region, { number }: Rollout, type: string): readonly Instance[] =>
@@ -48,7 +49,7 @@ function wantedWeb(app: Application, region: Region, rollout: Rollout): number |
   const size = sizeOf(rollout, web)
   const active = activeIn(app, region)
   if (active?.number !== rollout.number) {
-    if (active && isRecreating(app, active)) return 0
+    if ((active && isRecreating(app, active)) || awaitsItsTurn(app, region, rollout)) return 0
     if (region.displaced?.pool === rollout.number) return sizeDuring(rollout, region.displaced.phase.during)
     // After a rollback, the restored pool must match the one it replaces, because traffic may have grown.
     const takesOver = active?.phase.name === "aborting" && active.phase.to === rollout.number
@@ -57,6 +58,16 @@ function wantedWeb(app: Application, region: Region, rollout: Rollout): number |
   if ((isSingleton(rollout, web) && isLeaving(rollout)) || isShutDown(rollout)) return 0
   const current = underway(rollout.phase)
   return !current || awaitsReleaseCommand(app, rollout) ? undefined : sizeDuring(rollout, current)
+}
+
+/** Where only one of them may run, an experiment stops one release before it starts the other. */
+function awaitsItsTurn(app: Application, region: Region, { number }: Rollout): boolean {
+  const stable = stableIn(app, region)
+  if (!stable?.hasRestartedPrevious || !runsAlone(app, stable)) return false
+  const wanted = isSwapped(stable) ? stable.from : stable.number
+  const other = isSwapped(stable) ? stable.number : stable.from
+  if (number !== wanted) return number === other
+  return runningIn(region).some((one) => one.pool === other && typeOf(one) === web)
 }
 
 function sizeDuring(rollout: Rollout, current: Underway): number | undefined {
@@ -75,6 +86,8 @@ export const isRecreating = (app: Application, rollout: Rollout): boolean =>
 
 /** A release's workers run while it has traffic, because its requests may enqueue jobs that only they understand. */
 function wantedWorkers(app: Application, region: Region, rollout: Rollout, type: string): number | undefined {
+  // Its jobs wait in their queue until the previous release has the traffic.
+  if (isSwapped(rollout)) return 0
   const owner = latestServing(app, region)
   if (owner?.number === rollout.number) return sizeOf(rollout, type)
   if (!owner || rollout.number !== region.stable || isSingleton(owner, type) || isSingleton(rollout, type))

@@ -2,8 +2,9 @@ import type { RolloutNumber } from "../model/ids.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
 import { activeIn, displacedIn, stableIn, webInstances } from "../state/places.ts"
 import { type Rollout, regionPolicy, underway } from "../state/rollout.ts"
-import { comparisonWeights, diversionIn } from "./experiment-traffic.ts"
+import { comparisonWeights, examinedPool, isReady } from "./experiment-traffic.ts"
 import { lastWeight } from "./schedule.ts"
+import { swappedIn } from "./swap.ts"
 
 /** Instances of a pool that may get traffic now: healthy, not retired, and with their step reached. */
 const servingInstances = (app: Application, region: Region, pool: RolloutNumber) =>
@@ -106,8 +107,8 @@ export function holdsBack({ phase, schedule }: Rollout): boolean {
  */
 export function targetWeights(app: Application, region: Region): Readonly<Record<RolloutNumber, number>> {
   const weights = comparisonWeights(app, region) ?? withDisplaced(app, region, healthyWeights(app, region))
-  const diverted = diversionIn(app, region)?.pool
-  if (Object.keys(weights).length > 0) return diverted === undefined ? weights : { [diverted]: 0, ...weights }
+  const examined = examinedPool(app, region)
+  if (Object.keys(weights).length > 0) return examined === undefined ? weights : { [examined]: 0, ...weights }
   const active = activeIn(app, region)
   const pools = [region.stable, active && desiredWeight(active) > 0 ? active.number : undefined]
   const alive = pools.find((pool) => pool !== undefined && lastResort(app, region, pool).length > 0)
@@ -178,11 +179,13 @@ function leavingWeights(
   return { [stable]: 100 - percent, [active]: percent }
 }
 
-/** The rollout in progress while it has traffic, or else a displaced or the stable one. */
+/** The rollout in progress while it has traffic, or else a displaced, swapped or the stable one. */
 export function latestServing(app: Application, region: Region): Rollout | undefined {
   const active = activeIn(app, region)
-  return active?.hadTraffic && !isLeaving(active)
-    ? active
+  if (active?.hadTraffic && !isLeaving(active)) return active
+  const swapped = swappedIn(app, region)
+  return swapped && isReady(region, swapped.number)
+    ? swapped
     : (displacedIn(app, region) ?? stableIn(app, region))
 }
 

@@ -38,6 +38,8 @@ export type Policy = {
   readonly signals?: SignalsPolicy | undefined
   /** Absent: releases are not rehearsed. */
   readonly rehearsal?: RehearsalPolicy | undefined
+  /** The paths of `responses.deny`, where there is no rehearsal to hold them. */
+  readonly neverRepeated?: readonly string[] | undefined
   /** Absent: releases are not explored. */
   readonly explore?: ExplorePolicy | undefined
   /** The entries of `accept` that the declaration check reads; absent: none. */

@@ -1,3 +1,4 @@
+import type { RepeatOrder } from "./repeats.ts"
 import type { Duration } from "./time.ts"
 
 /**
@@ -28,6 +29,8 @@ export const routeOptions = {
   divertedClients: "names",
   /** It also gets half of the other clients, unless they have a session. */
   divertsHalf: "flag",
+  /** The router repeats a failed request that it has kept, and reports the outcome. */
+  repeat: "repeat",
   /** The router remembers the anonymous requests that several clients make, for rehearsals. */
   remembersRequests: "flag",
   /** Its statistics include those requests. */
@@ -62,6 +65,7 @@ export type RouteOptionValues = {
   readonly html: string
   readonly sha256: string
   readonly paths: readonly RoutePath[]
+  readonly repeat: RepeatOrder
 }
 
 export type RoutePath = {

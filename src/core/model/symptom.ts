@@ -19,6 +19,8 @@ export type Symptom = { readonly because: string; readonly since: Instant } & (
   | { readonly kind: "leak"; readonly process: string; readonly resource: Resource }
   /** The record of earlier releases is the evidence here too, because crashes need no users. */
   | { readonly kind: "crashes"; readonly process: string }
+  /** A worker keeps logging an error that no earlier release has had. */
+  | { readonly kind: "new-error"; readonly process: string; readonly signature: string }
 )
 
 /** Whether the symptom is a rate, which an experiment can measure. */
@@ -67,6 +69,15 @@ export type Watch = {
   readonly outage?: string | undefined
   /** Set if only health checks show that outage. */
   readonly unhealthySince?: Instant | undefined
-  /** `since`: the start of the suspicion's latest step. */
-  readonly suspicion?: { readonly symptom: Symptom; readonly since: Instant } | undefined
+  readonly suspicion?: WatchedSuspicion | undefined
+}
+
+type WatchedSuspicion = {
+  readonly symptom: Symptom
+  /** The start of its latest step. */
+  readonly since: Instant
+  /** Since when the instances that this step tests have been running; undefined until they are. */
+  readonly testedSince: Instant | undefined
+  /** The previous release runs in the place of this one. */
+  readonly isSwapped: boolean
 }

@@ -277,6 +277,30 @@ export const thresholdTable = {
       "Evidence from an experiment that confirms a suspicion",
       "Three failures on the release and three successes on the previous one reach it.",
     ),
+    failedWrites: threshold(
+      2,
+      "requests",
+      "Server errors in a row that raise a suspicion, if a write has never worked on the release; otherwise one more",
+      "Each costs a user an attempt, and the experiment rules out a coincidence.",
+    ),
+    previousSuccesses: threshold(
+      5,
+      "requests",
+      "Successes on the previous release after which one failure on a fresh instance confirms it",
+      "It applies only if the release has failed every such request, and the previous one none.",
+    ),
+    repeatedReads: threshold(
+      20,
+      "requests",
+      "Failed requests of one release that are repeated, at most one per endpoint and minute",
+      "Each round makes the application handle up to eight further requests.",
+    ),
+    afterSharedRepeat: threshold(
+      minutes(10),
+      "time",
+      "Time without a rollback by use after the previous release has failed a repeat",
+      "A dependency is probably failing, and may fail one release more often by chance.",
+    ),
     slow: threshold(
       512,
       "time",
@@ -302,6 +326,18 @@ export const thresholdTable = {
       "requests",
       "Failed requests beside a new error from which it is announced at once",
       "An experiment has usually decided by then, unless only some requests fail.",
+    ),
+    beforeRestart: threshold(
+      3,
+      "times",
+      "Occurrences of a worker's new error, at separate times, after which the worker is restarted",
+      "A restart cures a process whose connections are broken.",
+    ),
+    beforeSwap: threshold(
+      7,
+      "times",
+      "Occurrences after which the previous release takes over, if they continue after the restart",
+      "One job that fails five retries causes six.",
     ),
     shownFor: threshold(
       minutes(24 * 60),

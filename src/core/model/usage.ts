@@ -1,8 +1,11 @@
+import { sumOf } from "./counts.ts"
 import type { Change } from "./finding.ts"
 import type { RolloutNumber } from "./ids.ts"
 import type { Proportion } from "./proportion.ts"
+import type { FailedRead, RepeatResult } from "./repeats.ts"
 import type { Rule } from "./rule.ts"
 import type { SignalName } from "./signal-table.ts"
+import type { Symptom } from "./symptom.ts"
 import type { Instant } from "./time.ts"
 
 /** A 16-bit hash. So many addresses and cookies share each value that none can be recovered from it. */
@@ -15,6 +18,8 @@ export type Verification = {
   readonly isRollingOut: boolean
   /** False while only its evidence is collected, as during the rollout of its successor. */
   readonly isJudged: boolean
+  /** During the watch, a server error also opens the comparison of an endpoint that was verified. */
+  readonly isWatched: boolean
   /** It has been replaced, or its time is up. Its verified endpoints still join the record. */
   readonly isOver: boolean
   readonly signals: readonly SignalName[]
@@ -23,6 +28,8 @@ export type Verification = {
   readonly accept: readonly string[]
   /** Earlier uses belong to a suspicion that has ended. */
   readonly clearedAt: Instant
+  /** Earlier failures may be the fault of an instance that has been replaced. Undefined while that is happening. */
+  readonly freshSince: Instant | undefined
   /** `since`: the start of its latest step. `symptom` is absent for a suspicion about the whole region. */
   readonly suspicion: { readonly since: Instant; readonly symptom: UsageSymptom | undefined } | undefined
 }
@@ -37,6 +44,35 @@ export type RegionUsage = {
   /** The live release, if its errors are recorded. */
   readonly logging: RolloutNumber | undefined
   readonly errorWatch: ErrorWatch | undefined
+  readonly workerWatch: WorkerWatch | undefined
+}
+
+/** A release whose workers are suspected when they keep logging an error that no earlier release has had. */
+export type WorkerWatch = Pick<Verification, "rollout" | "previous" | "accept" | "clearedAt"> & {
+  /** The application has no requests, so its web process is a worker too. */
+  readonly includesWeb: boolean
+  /** `since`: the start of its latest step. */
+  readonly suspicion: { readonly since: Instant; readonly signature: string | undefined } | undefined
+}
+
+export type WorkerError = Extract<Symptom, { kind: "new-error" }>
+
+/** One reading of a release's logs that contained an error. */
+export type Reading = {
+  readonly at: Instant
+  readonly pool: RolloutNumber
+  readonly lines?: number | undefined
+}
+
+export const linesIn = (readings: readonly Reading[]): number => sumOf(readings, ({ lines = 1 }) => lines)
+
+/** The error that is suspected, or else the most frequent new one, with its readings on both releases. */
+export type WorkerAssessment = {
+  readonly rollout: RolloutNumber
+  readonly since: Instant | undefined
+  readonly symptom: WorkerError
+  /** Oldest first. */
+  readonly readings: readonly Reading[]
 }
 
 /** A live release whose logged errors and crashes are compared with those of earlier releases. */
@@ -71,6 +107,10 @@ export type UsageSymptom = {
   readonly rate: number
   /** The release from which the record is. */
   readonly lastWorkedOn: RolloutNumber
+  /** The signature of a new error that was logged beside the failures. */
+  readonly error?: string | undefined
+  /** Set while repeats of this request are the evidence, instead of further uses. */
+  readonly failedRead?: FailedRead | undefined
 }
 
 /** The most that a symptom names. */
@@ -88,6 +128,8 @@ export type UsageEvidence = {
   /** The affected uses on each release. */
   readonly release: Proportion
   readonly previous: Proportion
+  /** All affected requests to the release, including those that raised the suspicion or were not reported as uses. */
+  readonly affected: number
   readonly lastAffectedAt: Instant
   readonly lastDivertedAt: Instant
   /** Whether the release served such a request before the symptom began. */
@@ -100,4 +142,8 @@ export type UsageAssessment = {
   readonly since: Instant | undefined
   readonly symptom: UsageSymptom | undefined
   readonly evidence: UsageEvidence | undefined
+  /** The symptoms of single requests that have just failed. Each is suspected only if its repeats fail too. */
+  readonly failedReads: readonly UsageSymptom[]
+  /** The latest round of repeats that a router has reported. */
+  readonly repeated: RepeatResult | undefined
 }

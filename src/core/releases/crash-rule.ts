@@ -13,7 +13,7 @@ import { acceptedChanges } from "./intended-changes.ts"
 const limits = thresholds.crashes
 
 /** A loop is over when no crash follows within the longest delay between two restarts and a minute of uptime. */
-const loopEndsAfter: Duration = 2 * 60_000
+export const loopEndsAfter: Duration = 2 * 60_000
 
 /** A process of a release keeps crashing. It no longer does at `endsAt`, unless it crashes again. */
 export type CrashFault = {

@@ -19,7 +19,13 @@ export function isRepeatable(target: string): boolean {
   return !text.split(/[^A-Za-z\d]+/).some(looksRandom)
 }
 
-/** The same for a file of a page, whose name may be a fingerprint. An image with parameters may count its visitors. */
+/** The same for a request with its sender's credentials, whose path may therefore name any record. */
+export function isRepeatableForSender(target: string): boolean {
+  const text = target.length <= maxLength && /^\/(?!\/)/.test(target) ? decoded(target) : undefined
+  return text !== undefined && !namesAction(text)
+}
+
+/** Whether a file of a page can be repeated. Its name may be a fingerprint, and an image with parameters may count its visitors. */
 export const isRepeatableAsset = (target: string): boolean =>
   isCode(target)
     ? !namesAction(target.replace(/^[^?]*/, ""))

@@ -19,10 +19,18 @@ export type Use = {
 }
 
 /** `traits` is absent unless the response was sampled. Its scopes are hashed. */
-export type ReportedUse = Use & { readonly endpoint: string; readonly traits?: Traits | undefined }
+export type ReportedUse = Use & {
+  readonly endpoint: string
+  readonly traits?: Traits | undefined
+  /** Set if the request has failed, and the router keeps it under this number so that it can be repeated. */
+  readonly keptAs?: number | undefined
+}
 
 /** The state of a write that ended at the sign-in form. */
 export const sentToSignIn = "sign-in"
+
+/** The state of a missing page to which a page of the same release has led. */
+export const deadLink = "dead-link"
 
 /** The endpoint of a request that failed at a path whose name the router has not learned, as for a page that never works. */
 export const unnamedEndpoint = "a new or rarely used path"

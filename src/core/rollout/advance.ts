@@ -23,6 +23,7 @@ import { endBisectionTest } from "./end-bisection-test.ts"
 import { describeEvidence } from "./evidence-summary.ts"
 import { expedite } from "./failing-baseline.ts"
 import { awaitsRollbackBudget, holdRollout } from "./hold.ts"
+import { hasOpenFault } from "./open-fault.ts"
 import { isRehearsing } from "./rehearsal.ts"
 import { isBehindTheData, skipReleaseCommand, startReleaseCommand } from "./release-command.ts"
 import { rollBackAtLast } from "./rollback.ts"
@@ -92,6 +93,7 @@ function succeed(draft: Draft, rollout: Rollout, because: string): void {
   if (!live(rollout, region).some(({ state }) => state === "ready") || !workersAreReady(rollout, region))
     return
   if (hasUnsteadyWorker(rollout, draft.at) || hasUnwatchedWorker(draft, rollout, region)) return
+  if (hasOpenFault(draft, rollout)) return
   const before = addressesOf(draft.state, region)
   reportDataLeftBehind(draft, rollout)
   draft.conclude({ type: "rollout-succeeded", rollout: rollout.number }, because)

@@ -552,6 +552,8 @@ export type Event =
       readonly because: string
       /** The instance is healthy, so it serves until its pool is complete without it. */
       readonly freshFirst?: boolean | undefined
+      /** The release whose experiment this restart is the control of. */
+      readonly controlFor?: RolloutNumber | undefined
       /** It keeps failing its health check. */
       readonly hung?: true
     }

@@ -26,7 +26,7 @@ import type { ServiceFacts } from "../model/services.ts"
 import type { SessionSpec } from "../model/session.ts"
 import type { Assessment } from "../model/symptom.ts"
 import type { Duration, Instant } from "../model/time.ts"
-import type { NewError, UsageAssessment } from "../model/usage.ts"
+import type { NewError, UsageAssessment, WorkerAssessment } from "../model/usage.ts"
 import type { Verdict } from "../model/verdict.ts"
 import type { Rejection, Source } from "../state/application.ts"
 import type { Difference, Exit } from "../state/events.ts"
@@ -280,6 +280,7 @@ export type Fact =
       readonly comparedSince?: Instant | undefined
     }
   | { readonly type: "usage-assessed"; readonly assessment: UsageAssessment }
+  | { readonly type: "workers-assessed"; readonly assessment: WorkerAssessment }
   | { readonly type: "errors-found"; readonly rollout: RolloutNumber; readonly errors: readonly NewError[] }
   /** `since`: the step of the rollout's suspicion that the assessment is about. */
   | {

@@ -1,4 +1,5 @@
 import type { RolloutNumber } from "../model/ids.ts"
+import type { RepeatOutcome } from "../model/repeats.ts"
 import type { Symptom } from "../model/symptom.ts"
 import type { Instant } from "../model/time.ts"
 import { type AnnouncedError, isFailure, type UsageSymptom } from "../model/usage.ts"
@@ -13,6 +14,9 @@ export type Experiment =
   /** At any time, the clients that a release has failed are sent to the previous one, and then return. */
   | "diversion"
   | "recheck"
+  /** Where the releases may not overlap, the release is restarted, replaced by the previous one, and then rechecked. */
+  | "restart"
+  | "swap"
 
 /** `unknown`: no experiment was allowed or possible. */
 export type Cause = "release" | "migration" | "external" | "unknown"
@@ -41,6 +45,13 @@ export type Suspicion<Of extends AnySymptom = AnySymptom> = {
     }
 )
 
+/** One round of repeats of a failed request. `on`: the releases that get them. */
+export type Repeat = {
+  readonly symptom: UsageSymptom
+  readonly on: "release" | "previous" | "both"
+  readonly since: Instant
+}
+
 export type SuspicionEvent =
   | {
       readonly type: "experiment-started"
@@ -48,6 +59,8 @@ export type SuspicionEvent =
       readonly experiment: Experiment
       readonly symptom: AnySymptom
     }
+  | ({ readonly type: "repeat-started"; readonly rollout: RolloutNumber } & Omit<Repeat, "since">)
+  | { readonly type: "repeat-ended"; readonly rollout: RolloutNumber; readonly outcome: RepeatOutcome }
   | {
       readonly type: "harm-reported"
       readonly rollout: RolloutNumber
@@ -83,6 +96,16 @@ export type Watched = {
   readonly hasRestartedPrevious?: true | undefined
   /** The start of the latest comparison after the rollout; earlier measurements belong to other ones. */
   readonly recomparedAt?: Instant | undefined
+  /** When an experiment replaced its web instances. A fault that stays or returns is not that of one process. */
+  readonly restartedAt?: Instant | undefined
+  /** The round of repeats that is running. */
+  readonly repeat?: Repeat | undefined
+  /** The failed requests that have been repeated. */
+  readonly repeatedReads?: readonly { readonly endpoint: string; readonly at: Instant }[] | undefined
+  /** The latest round of repeats that has ended. */
+  readonly lastRepeat?: { readonly since: Instant; readonly endedAt: Instant } | undefined
+  /** When the previous release last failed a repeat. */
+  readonly sharedAt?: Instant | undefined
 }
 
 const isAboutUsage = (suspicion: Suspicion): suspicion is UsageSuspicion => suspicion.symptom.kind === "usage"
@@ -97,7 +120,25 @@ export const regionSuspicionOf = ({ suspicion }: Watched): Suspicion<Symptom> | 
 export const isAboutFailures = (symptom: AnySymptom): boolean =>
   symptom.kind === "usage"
     ? isFailure(symptom)
-    : symptom.kind === "errors" || symptom.kind === "worker-errors"
+    : ["errors", "worker-errors", "new-error"].includes(symptom.kind)
+
+export const isAboutWorker = (symptom: AnySymptom): boolean =>
+  symptom.kind === "new-error" || processOfSymptom(symptom) !== "web"
+
+/** The process type that shows the symptom. */
+export const processOfSymptom = (symptom: AnySymptom): string =>
+  "process" in symptom ? symptom.process : "web"
+
+/** Whether the previous release is to run in the place of this one. */
+export const isSwapped = ({ suspicion }: Watched): boolean => suspicion?.step === "swap"
+
+/** Whether the current step gives requests to the previous release, which is started again if it has stopped. */
+export const needsPrevious = ({ suspicion }: Watched): boolean =>
+  suspicion?.step === "diversion" || suspicion?.step === "comparison" || suspicion?.step === "swap"
+
+/** Whether its logs may contain the errors of repeats, which no user has met. */
+export const logsRepeats = ({ repeat, lastRepeat }: Watched, since: Instant): boolean =>
+  repeat !== undefined || (lastRepeat !== undefined && lastRepeat.endedAt >= since)
 
 export const isShutDown = ({ suspicion }: Watched): boolean =>
   suspicion?.step === "shutdown" || (suspicion?.step === "reported" && suspicion.isShutDown)
@@ -117,4 +158,6 @@ export const concernsRelease = ({
   readonly cause: Cause
   readonly symptom: AnySymptom
 }): boolean =>
-  cause === "release" || cause === "migration" || (cause === "unknown" && symptom.kind === "usage")
+  cause === "release" ||
+  cause === "migration" ||
+  (cause === "unknown" && (symptom.kind === "usage" || symptom.kind === "new-error"))

@@ -1,12 +1,15 @@
 import { isProblem, ofKind } from "../conditions/condition.ts"
 import { replacementDueAt } from "../instances/hung-instances.ts"
 import { isRecreating } from "../instances/pool-sizes.ts"
+import { runsAlone } from "../instances/swap.ts"
 import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import type { Instance, Region } from "../state/application.ts"
 import { isReplacingData, isStopped } from "../state/data-jobs.ts"
 import { activeIn, stableIn, webInstances } from "../state/places.ts"
+import { web } from "../state/process-types.ts"
+import { cannotStart } from "../state/restarts.ts"
 import { type Rollout, underway } from "../state/rollout.ts"
 import { watchedIn } from "../watch/watch.ts"
 import { crashLoopOf, webSize } from "./crash-loops.ts"
@@ -53,7 +56,10 @@ export function outage(situation: Situation): Description | undefined {
   const down = downRegions(situation)
   const [first] = down
   if (!first) return undefined
-  const paused = down.length === 1 ? describePause(situation, activeIn(app, first)) : undefined
+  const paused =
+    down.length === 1
+      ? (describePause(situation, activeIn(app, first)) ?? describeTurn(situation, first))
+      : undefined
   if (paused) return paused
   const replacing = down
     .flatMap((region) => activeIn(app, region) ?? [])
@@ -111,6 +117,27 @@ function describePause({ app, at }: Situation, rollout: Rollout | undefined): De
     action: `It serves again when the instances have started. If that takes longer than expected, see: immunity why ${app.app}#${number}`,
     rollout: number,
     announcement: at - since < expectedGap ? "none" : "total-outage",
+  }
+}
+
+/** With one copy, nothing serves between two steps of an experiment, or between the two releases of a rollback. */
+function describeTurn({ app, at }: Situation, region: Region): Description | undefined {
+  const active = activeIn(app, region)
+  const rollout = active && active.phase.name !== "queued" ? active : stableIn(app, region)
+  if (!rollout || !runsAlone(app, rollout) || rollout.policy.run.health.runs) return undefined
+  const { phase, suspicion, number } = rollout
+  const isReturning = phase.name === "aborting" || phase.name === "rolling-back"
+  const step = suspicion?.step === "reported" ? undefined : suspicion?.step
+  const since = isReturning ? phase.since : (suspicion?.since ?? 0)
+  // A release also returns when its experiment has ended with a report.
+  if (at - since >= expectedGap || !(isReturning || step || rollout.hasRestartedPrevious)) return undefined
+  const starting = isReturning || step === "swap" ? (app.rollouts[rollout.from ?? 0] ?? rollout) : rollout
+  if (cannotStart(starting, web)) return undefined
+  return {
+    sentence: `${region.name} is not serving while ${shortCommit(starting.release)} starts, because only one copy may run.`,
+    action: `Requests wait until it is ready. For the reason, run: immunity why ${app.app}#${number}`,
+    rollout: number,
+    announcement: "none",
   }
 }
 

@@ -98,10 +98,7 @@ export function locked(situation: Situation): Description | undefined {
   ])
   return {
     sentence,
-    action: joinSentences([
-      exposure ?? (isAffected ? undefined : `Traffic is safe: ${inProduction(app)}`),
-      steps,
-    ]),
+    action: joinSentences([exposure ?? (isAffected ? undefined : `Currently, ${inProduction(app)}`), steps]),
     // Beside a more urgent state, traffic may not be safe.
     reminder: joinSentences([sentence, exposure, steps]),
     rollout: lock.rollout,

@@ -13,6 +13,8 @@ import {
   concernsRelease,
   type Experiment,
   holdsBackPromotion,
+  isAboutWorker,
+  processOfSymptom,
   type Suspicion,
   usageSuspicionOf,
 } from "../state/suspicion.ts"
@@ -33,7 +35,10 @@ export const experimentLabels: Readonly<Record<Experiment, string>> = {
   retrial: "the region recovered without the release, which now gets traffic again to rule out a coincidence",
   comparison: "the previous release gets part of the traffic again, to see whether it does better",
   diversion: "the affected clients are sent to the previous release, to see whether it serves them",
-  recheck: "the previous release served the affected clients, which now return to rule out a coincidence",
+  recheck:
+    "the previous release did not have the fault, so this one gets the work again to rule out a coincidence",
+  restart: "the release gets fresh instances, to see whether the fault stays",
+  swap: "the previous release runs in its place, to see whether it has the fault too",
 }
 
 export const causeLabels: Readonly<Record<Cause, string>> = {
@@ -89,6 +94,9 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
     if (suspicion.cause === "release" && haltingChanges(app, rollout)) return undefined
     const { symptom } = ofUsage
     const isExternal = suspicion.cause === "external"
+    const held = isHeldForHarm(rollout)
+      ? `The rollout is held until these requests work again. To continue it anyway, run: ${resume}`
+      : undefined
     const choices = [
       adviceToAccept(app, rollout, symptom.changes),
       rollback,
@@ -101,7 +109,7 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
       ...withReminder({
         ...about,
         sentence: `${headlineOf(rollout, symptom)}: ${suspicion.because}.`,
-        action: isExternal ? adviceOn("external", rollback) : joinSentences(choices),
+        action: isExternal ? adviceOn("external", rollback) : joinSentences([...choices, held]),
       }),
     }
   }
@@ -135,7 +143,9 @@ function olderTarget(
   at: Instant,
 ): string | undefined {
   const target =
-    lastWorkedOn === from ? undefined : retainedRollouts(app).find(({ number }) => number === lastWorkedOn)
+    lastWorkedOn >= (from ?? 0)
+      ? undefined
+      : retainedRollouts(app).find(({ number }) => number === lastWorkedOn)
   if (!target || dataBarrier(app, target.release, productionRegions(app), at, "unjudged")) return undefined
   return `To return to the last release in which this worked, run: immunity rollback ${app.app} --to ${shortCommit(target.release)} --reason WHY`
 }
@@ -149,8 +159,8 @@ function announcementOf(
   if (proposedAt !== undefined) return { topic: "halt", repeatsSince: proposedAt }
   const { symptom } = suspicion
   if (
-    symptom.kind === "worker-errors" &&
-    announcedErrors.flat().some(({ process }) => process === symptom.process)
+    isAboutWorker(symptom) &&
+    announcedErrors.flat().some(({ process }) => process === processOfSymptom(symptom))
   )
     return "none"
   if (suspicion.step === "reported") return concernsRelease(suspicion) ? { topic: "halt" } : "prolongs-outage"

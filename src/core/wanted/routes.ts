@@ -1,6 +1,7 @@
 import { diversionIn } from "../instances/experiment-traffic.ts"
 import { groupOf } from "../instances/groups.ts"
 import { poolHealth, routeHealth } from "../instances/route-health.ts"
+import { runsAlone } from "../instances/swap.ts"
 import {
   isLeaving,
   routedInstances,
@@ -21,11 +22,12 @@ import type { Application, Region } from "../state/application.ts"
 import type { PoolSpec, RouteSpec } from "../state/effects.ts"
 import { baselineRouteOf, poolName, previewName, routeName } from "../state/input.ts"
 import { isPausing, isRestartingAfterPause, longestGap } from "../state/pause.ts"
-import { activeIn, activeRollouts, webInstances } from "../state/places.ts"
+import { activeIn, activeRollouts, stableIn, webInstances } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import { holdersOfAddresses, servingRollout } from "../state/region-addresses.ts"
 import { isRestricted, type Rollout, regionPolicy, underway } from "../state/rollout.ts"
 import { routeAddresses, routePaths } from "../state/route-addresses.ts"
+import { isExperimenting } from "../state/suspicion.ts"
 
 /** The whole routing table, in the same form for changes, repetitions and recovery. */
 export function routes(app: Application): readonly RouteSpec[] {
@@ -108,6 +110,7 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
     ...(featuresOf(router).endpointCounts && rehearsalOf(assigning)),
     ...(featuresOf(router).endpointCounts && usageOf(assigning.policy)),
     ...diversionOf(app, region, weights),
+    ...repeatOf(app, region),
     ...(region.maintenance && maintenanceOptions(region.maintenance)),
     holdRequests: policy.holdRequests,
     ...(rollout.policy.timeouts ? { timeouts: rollout.policy.timeouts } : {}),
@@ -153,6 +156,26 @@ function diversionOf(
   }
 }
 
+function repeatOf(app: Application, region: Region): Pick<RouteSpec, "repeat"> {
+  const rollout = [activeIn(app, region), stableIn(app, region)].find((one) => one?.repeat)
+  const failedRead = rollout?.repeat?.symptom.failedRead
+  if (!rollout?.repeat || !failedRead) return {}
+  const { number, from = 0, policy, repeat } = rollout
+  const deny = [
+    ...(policy.rehearsal?.deny ?? policy.neverRepeated ?? []),
+    ...policy.regions.flatMap(({ mirror }) => mirror?.deny ?? []),
+  ]
+  return {
+    repeat: {
+      ...failedRead,
+      round: Math.floor(repeat.since),
+      ...(repeat.on !== "previous" && { failing: poolName(number) }),
+      ...(repeat.on !== "release" && { working: poolName(from) }),
+      deny,
+    },
+  }
+}
+
 /** Statistics are read often, so they list the requests only until the rehearsal is over. */
 function rehearsalOf(rollout: Rollout): Pick<RouteSpec, "remembersRequests" | "reportsRequests"> {
   if (!rollout.policy.rehearsal) return {}
@@ -172,8 +195,9 @@ function handoverOf(
   const latest = activeIn(app, region) ?? serving
   // A pause that was given up lasts until the previous release has started again.
   const isPaused = activeIn(app, region)?.pause !== undefined || isRestartingAfterPause(app, region)
-  const hasGap = latest.strategy === "recreate" || serving.strategy === "recreate" || isPaused
-  const stopsFirst = latest.strategy === "recreate" || (isPausing(app, latest) && !latest.hadTraffic)
+  const isRecreated = latest.strategy === "recreate" || (isExperimenting(latest) && runsAlone(app, latest))
+  const hasGap = isRecreated || serving.strategy === "recreate" || isPaused
+  const stopsFirst = isRecreated || (isPausing(app, latest) && !latest.hadTraffic)
   const { drain } = latest.policy.run
   // A rollback must move the traffic at once.
   const warmup =

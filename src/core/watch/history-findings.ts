@@ -27,6 +27,8 @@ function reportOf(rollout: Rollout, assessment: Assessment): Report | undefined 
     return suspicion.step === "reported"
       ? { findings: [], coverage: "unavailable", summary: `unconfirmed: ${suspicion.symptom.because}` }
       : waitFor(`comparing the affected clients on both releases: ${suspicion.symptom.because}`)
+  if (suspicion?.step === "restart" || suspicion?.step === "swap" || suspicion?.step === "recheck")
+    return waitFor(`checking whether the release causes this: ${suspicion.symptom.because}`)
   // A report without a hold lets the rollout continue, as for a hotfix.
   if (suspicion) return worse(suspicion.symptom.because, isHeldForHarm(rollout))
   if (isPending)

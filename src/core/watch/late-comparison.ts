@@ -7,8 +7,9 @@ import { errorVerdict } from "../rollout/failing-baseline.ts"
 import type { AnalysisFact } from "../state/input.ts"
 import type { Decision, Rollout } from "../state/rollout.ts"
 import { regionSuspicionOf } from "../state/suspicion.ts"
-import { blameLate } from "./late-faults.ts"
-import { attribute, reportHarm } from "./suspicions.ts"
+import { blameLate } from "./blame.ts"
+import { restart } from "./fresh-instances.ts"
+import { attribute, reportHarm, startExperiment } from "./suspicions.ts"
 
 /** The shortest comparison that may clear a release, so that a cold kept pool has had time to warm up. */
 const minDuration: Duration = 60_000
@@ -25,6 +26,11 @@ export function handleComparison(draft: Draft, fact: AnalysisFact): void {
   const { stage, verdicts, evidence, observed } = fact
   if (fact.comparedSince !== undefined && fact.comparedSince < since) return
   const decision = decisionFrom(rollout, symptom, fact)
+  if (decision.action === "rollback" && symptom.kind === "errors" && rollout.restartedAt === undefined) {
+    const because = "the previous release did better, so both are compared again on fresh instances"
+    startExperiment(draft, rollout, "restart", symptom, because)
+    return restart(draft, rollout)
+  }
   const recordedAt = lastEvaluation?.stage === stage && lastEvaluation.at >= since ? lastEvaluation.at : 0
   if (decision.action === "extend" && draft.at - recordedAt < recordEvery) return
   const evaluation = { number: evaluations + 1, at: draft.at, stage, verdicts, decision, evidence }

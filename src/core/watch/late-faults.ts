@@ -1,22 +1,15 @@
-import { serverFaultIn } from "../conditions/server-fault.ts"
-import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { readyCount } from "../instances/pool-sizes.ts"
 import type { Assessment, Symptom, Trend } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
-import { fallbackPool, obstacleToRestore, rollBack, rollBackByRestore } from "../rollout/rollback.ts"
 import { crashesOf } from "../state/crashes.ts"
 import { web } from "../state/process-types.ts"
-import { type Rollout, regionPolicy } from "../state/rollout.ts"
-import { type AnySymptom, regionSuspicionOf } from "../state/suspicion.ts"
-import { actionForHarm } from "./history-findings.ts"
-import {
-  endSuspicion,
-  obstacleToExperiment,
-  reportHarm,
-  startExperiment,
-  whyPreviousCannotServe,
-} from "./suspicions.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { regionSuspicionOf } from "../state/suspicion.ts"
+import { blameLate } from "./blame.ts"
+import { beginTurns, followTurn, isInTurn, obstacleToSwap, swap } from "./in-turn.ts"
+import { obstacleToRollback } from "./obstacles.ts"
+import { endSuspicion, obstacleToExperiment, reportHarm, startExperiment } from "./suspicions.ts"
 import { isUnhealthy } from "./watch.ts"
 
 /** A crash this recent happened while the kept release was serving well. */
@@ -29,7 +22,12 @@ export function handleLateFault(draft: Draft, rollout: Rollout, { symptom: found
   if (!suspicion) return symptom && suspect(draft, rollout, symptom)
   if (suspicion.step === "comparison")
     return followComparison(draft, rollout, suspicion.symptom, symptom, trend)
-  if (suspicion.step !== "reported") return
+  if (suspicion.step !== "reported") {
+    const seen = trend === "worse" ? "fails" : trend === "normal" ? "works" : undefined
+    const isSeen =
+      seen !== undefined && !isDown(suspicion.symptom) && isInTurn(draft, rollout, suspicion.symptom)
+    return isSeen ? followTurn(draft, rollout, suspicion.step, suspicion.symptom, seen) : undefined
+  }
   if (symptom && isGraver(symptom, suspicion.symptom)) return suspect(draft, rollout, symptom)
   if (suspicion.symptom.kind === "crashes") return
   // Without users, only the instances can show that their outage is over.
@@ -58,6 +56,9 @@ const isGraver = (symptom: Symptom, known: Symptom): boolean =>
 function suspect(draft: Draft, rollout: Rollout, symptom: Symptom): void {
   if (symptom.kind === "leak") return blameLate(draft, rollout, symptom, symptom.because)
   const obstacle = obstacleTo(draft, rollout, symptom)
+  if (obstacle === undefined && isInTurn(draft, rollout, symptom))
+    // Instances that crash or hang have been replaced already.
+    return isDown(symptom) ? swap(draft, rollout, symptom) : beginTurns(draft, rollout, symptom)
   if (obstacle === undefined) {
     const because = `${symptom.because}, so the previous release gets part of the traffic again for a comparison`
     return startExperiment(draft, rollout, "comparison", symptom, because)
@@ -68,57 +69,10 @@ function suspect(draft: Draft, rollout: Rollout, symptom: Symptom): void {
 
 /** Why the symptom cannot lead to an automatic rollback now. */
 function obstacleTo(draft: Draft, rollout: Rollout, symptom: Symptom): string | undefined {
-  const { kind } = symptom
-  if (kind === "leak") return obstacleToRollback(draft, rollout, symptom)
-  if (kind === "worker-errors") return "its workers cannot share jobs with older ones"
-  if (regionPolicy(rollout).holdRequests) return "two releases may not serve at once (holdRequests)"
-  return obstacleToRollback(draft, rollout, symptom) ?? obstacleToExperiment(draft, rollout)
-}
-
-/** Only crashes are certain and harmful enough to start the previous release again, which may interrupt the service. */
-export const obstacleToRollback = (
-  draft: Draft,
-  rollout: Rollout,
-  { kind }: AnySymptom,
-): string | undefined =>
-  obstacleToLateAction(draft, rollout) ??
-  (kind === "crashes" && fallbackPool(draft.state, rollout) === undefined
-    ? (draft.limits.killed ?? obstacleToRestore(draft, rollout))
-    : whyPreviousCannotServe(draft, rollout))
-
-/** Why Immunity may not roll a live release back automatically, regardless of whether the previous one runs. */
-export function obstacleToLateAction(draft: Draft, rollout: Rollout): string | undefined {
-  if (actionForHarm(rollout) !== "rollback") return "the decision table does not roll back for `history`"
-  if (autonomyOf(draft, rollout, "rollback") !== "auto") return "autonomy.rollback is not auto"
-  if (draft.state.releaseJob) return "a release command is running"
-  return serverFaultIn(draft, rollout.region) ?? draft.limits.noAutomaticRollback
-}
-
-/** The release is the cause: it is rolled back, or else an operator is asked to. */
-export function blameLate(
-  draft: Draft,
-  rollout: Rollout,
-  symptom: AnySymptom,
-  finding: string,
-  evidence?: string,
-): void {
-  const because = `a fault appeared after its rollout: ${finding}`
-  const obstacle = obstacleToRollback(draft, rollout, symptom)
-  if (obstacle !== undefined)
-    return reportHarm(draft, rollout, symptom, {
-      cause: "release",
-      because: `${because}. It was not rolled back, because ${obstacle}`,
-    })
-  // A superseded rollout is queued again when the region is free.
-  const queued = draft.region(rollout.region)?.active
-  const supersededBy = draft.rollout(rollout.from ?? 0)?.release
-  if (queued !== undefined && supersededBy !== undefined)
-    draft.conclude(
-      { type: "rollout-superseded", rollout: queued, supersededBy },
-      "the region is rolled back first",
-    )
-  const retreat = fallbackPool(draft.state, rollout) === undefined ? rollBackByRestore : rollBack
-  retreat(draft, rollout, { because, automatic: true, judged: true, evidence })
+  if (symptom.kind === "leak") return obstacleToRollback(draft, rollout)
+  const obstacle = obstacleToRollback(draft, rollout) ?? obstacleToExperiment(draft, rollout)
+  if (obstacle !== undefined || !isInTurn(draft, rollout, symptom)) return obstacle
+  return obstacleToSwap(draft, rollout, symptom)
 }
 
 /** The judge cannot compare a pool that is down, so that case is decided by the kept release serving well. */

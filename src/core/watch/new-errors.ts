@@ -51,6 +51,7 @@ export function errorWatchIn(app: Application, region: Region, now: Instant): Er
 /** During another rollout, the live release gets no suspicion, so only the alert shows an outage. */
 function incidentOf({ alerts }: Application, { suspicion }: Rollout): ErrorWatch["incident"] {
   if (alerts?.some(isDown)) return "reported"
-  if (!suspicion || !isAboutFailures(suspicion.symptom)) return undefined
+  const isCrashing = suspicion?.symptom.kind === "crashes" && suspicion.step !== "reported"
+  if (!suspicion || !(isAboutFailures(suspicion.symptom) || isCrashing)) return undefined
   return suspicion.step === "reported" ? "reported" : "experiment"
 }

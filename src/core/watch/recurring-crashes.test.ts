@@ -56,7 +56,6 @@ describe("a live release whose crashes recur", () => {
     ["web", 0.5],
     ["web", 2],
     ["web", 10],
-    ["worker", 0.5],
     ["worker", 2],
     ["worker", 10],
   ])("is rolled back in the third round: %s, every %d minutes", (type, minutes) => {
@@ -68,6 +67,13 @@ describe("a live release whose crashes recur", () => {
     expect(crashEvery(world, minutes * minute, 5, type)).toBe(3)
     expect(outcome(world)).toEqual(["a1", 1])
     expect(status(world).sentence).toMatch(/crashed in 3 rounds within .*, and earlier releases had none in/)
+  })
+
+  it("is rolled back once the previous worker has run without crashing, if its rounds are frequent", () => {
+    const world = promoted()
+    expect(crashEvery(world, 20_000, 20, "worker")).toBeGreaterThan(3)
+    expect(outcome(world)).toEqual(["a1", 1])
+    expect(status(world).sentence).toContain("The fault stopped while the previous release ran")
   })
 
   it.each([
@@ -205,7 +211,7 @@ describe("an endless crash loop", () => {
     expect(world.state.locks[0]?.because).toMatch(
       /times in a row.*may be unknown to the previous release's worker/,
     )
-    if (type === "worker") expect(crashes).toBeLessThanOrEqual(8)
+    if (type === "worker") expect(crashes).toBeLessThanOrEqual(10)
   })
 
   it.for(Object.entries(beginnings))(
@@ -262,7 +268,8 @@ function outage(world: CoreWorld, length: number, problem?: string) {
   crashAll(world, "b2", "web")
   setProblem(world, problem)
   while (world.now < end) {
-    for (const { id } of instancesOf(world, "b2", "worker")) world.crash(id)
+    for (const commit of ["a1", "b2"])
+      for (const { id } of instancesOf(world, commit, "worker")) world.crash(id)
     world.turn()
   }
   setProblem(world, undefined)
@@ -433,9 +440,12 @@ describe("during its rollout, a good release outlasts", () => {
     expect(outcome(world)).toEqual(["b2", 0])
   })
 
-  it("but not a crash loop of its worker that lasts", () => {
+  it("an outage that keeps crashing the workers of both releases", () => {
     const world = baking(watched())
-    outage(world, 100_000)
-    expect(outcome(world)).toEqual(["a1", 1])
+    outage(world, 4 * minute)
+    expect(world.state.rollouts[2]?.suspicion).toMatchObject({ step: "reported", cause: "external" })
+    for (let turn = 0; turn < 30; turn++) world.turn(10_000)
+    world.allTheWay()
+    expect(outcome(world)).toEqual(["b2", 0])
   })
 })

@@ -2,12 +2,14 @@ import { blockerOf } from "../conditions/blockers.ts"
 import { autonomyOf } from "../decision/autonomy.ts"
 import { stopsRelease } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
+import { isLeaving } from "../instances/traffic.ts"
 import { commitOf } from "../model/configuration.ts"
 import { historyName } from "../model/signal-table.ts"
 import { type Assessment, isRate, type Symptom } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
 import { startProvisioning } from "../rollout/advance.ts"
 import { halt, holdRollout } from "../rollout/hold.ts"
+import { hasOpenFault } from "../rollout/open-fault.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { stop } from "../rollout/stop.ts"
 import { type Hold, isHeldForHarm, type Rollout, type Underway, underway } from "../state/rollout.ts"
@@ -179,6 +181,20 @@ export function carryOn(draft: Draft, rollout: Rollout, because: string): void {
   if (isHeldForHarm(rollout) && (draft.limits.killed || blockerOf(draft, "advance", rollout))) return
   endSuspicion(draft, rollout, because)
   endHold(draft, rollout, because)
+}
+
+/** Holds a rollout while a fault of its endpoints or processes is open, and withdraws it for a swap. */
+export function followFault(draft: Draft, rollout: Rollout): void {
+  const { suspicion, phase } = rollout
+  // A symptom of the whole region has its own holds.
+  if (!underway(phase) || (suspicion && suspicion.symptom.kind !== "usage" && isRate(suspicion.symptom)))
+    return
+  if (suspicion?.step === "swap") return hold(draft, rollout, suspicion.symptom.because, "zero")
+  const isOpen = hasOpenFault(draft, rollout)
+  if (phase.name !== "holding" && suspicion?.step === "reported" && isOpen)
+    return hold(draft, rollout, suspicion.because, "frozen")
+  if ((isLeaving(rollout) || !isOpen) && !draft.limits.killed && !blockerOf(draft, "advance", rollout))
+    endHold(draft, rollout, isOpen ? "the release returns for its experiment" : "no fault is open any more")
 }
 
 function endHold(draft: Draft, rollout: Rollout, because: string): void {

@@ -1,6 +1,7 @@
 import { serverFaultIn } from "../conditions/server-fault.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { isReady } from "../instances/experiment-traffic.ts"
+import { whyPreviousCannotStart } from "../instances/kept-pools.ts"
 import type { Symptom } from "../model/symptom.ts"
 import { type Duration, formatTime } from "../model/time.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
@@ -8,7 +9,7 @@ import { fallbackPool } from "../rollout/rollback.ts"
 import type { Application, Region } from "../state/application.ts"
 import { hasLostPassword } from "../state/passwords.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { type AnySymptom, type Cause, type Experiment, usageSuspicionOf } from "../state/suspicion.ts"
+import { type AnySymptom, type Cause, type Experiment, needsPrevious } from "../state/suspicion.ts"
 
 /** Suspicions of one release in one region that may lead to an experiment; later ones are only reported. */
 const maxExperiments = 4
@@ -41,29 +42,23 @@ export type Attribution = { readonly cause: Cause; readonly because: string }
 
 /** Why Immunity may not move traffic to the previous release by itself; undefined if it may. */
 export function obstacleToExperiment(draft: Draft, rollout: Rollout): string | undefined {
-  return obstacleToAnyExperiment(draft, rollout) ?? whyNotRunning(draft, rollout)
-}
-
-/** The same, whether or not the previous release is running. */
-export function obstacleToAnyExperiment(draft: Draft, rollout: Rollout): string | undefined {
   if ((rollout.experiments?.length ?? 0) >= maxExperiments)
     return `the limit of ${maxExperiments} experiments per release has been reached`
   return (
-    draft.limits.killed ?? serverFaultIn(draft, rollout.region) ?? obstacleToPrevious(draft.state, rollout)
+    draft.limits.killed ??
+    serverFaultIn(draft, rollout.region) ??
+    obstacleToPrevious(draft.state, rollout) ??
+    (isPreviousRunning(draft, rollout) ? undefined : whyPreviousCannotStart(draft, rollout))
   )
 }
 
-/** Undefined if the previous release is allowed and ready to take traffic. */
-export function whyPreviousCannotServe(draft: Draft, rollout: Rollout): string | undefined {
-  return draft.limits.killed ?? obstacleToPrevious(draft.state, rollout) ?? whyNotRunning(draft, rollout)
-}
-
-const whyNotRunning = (draft: Draft, rollout: Rollout): string | undefined =>
-  isPreviousRunning(draft, rollout) ? undefined : "the previous release is not running"
+/** Undefined if the previous release is allowed to take traffic. */
+export const whyPreviousMayNotServe = (draft: Draft, rollout: Rollout): string | undefined =>
+  draft.limits.killed ?? obstacleToPrevious(draft.state, rollout)
 
 /** Why a running experiment must be abandoned. */
 export function obstacleToContinue(draft: Draft, region: Region, rollout: Rollout): string | undefined {
-  const needsPool = rollout.suspicion?.step === "comparison" || usageSuspicionOf(rollout) !== undefined
+  const needsPool = needsPrevious(rollout)
   const isKept = [region.stable, ...region.kept].includes(rollout.from)
   return (
     draft.limits.killed ??

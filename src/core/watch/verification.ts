@@ -1,3 +1,4 @@
+import { swappedIn } from "../instances/swap.ts"
 import { latestServing } from "../instances/traffic.ts"
 import { enabledSignals } from "../model/signals.ts"
 import type { Instant } from "../model/time.ts"
@@ -9,8 +10,10 @@ import { dataChangeIn } from "../state/data-switch.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { isOpen, type Rollout } from "../state/rollout.ts"
 import { usageSuspicionOf } from "../state/suspicion.ts"
+import { webFreshSince } from "./fresh-instances.ts"
 import { errorWatchIn, recordsErrors } from "./new-errors.ts"
-import { latestIn, verifiedUntil } from "./watch.ts"
+import { latestIn, verifiedUntil, watchedIn } from "./watch.ts"
+import { workerWatchIn } from "./worker-faults.ts"
 
 /** The releases of a region whose uses are recorded or compared; undefined while no record is kept there. */
 export function usageIn(app: Application, region: Region, now: Instant): RegionUsage | undefined {
@@ -31,6 +34,7 @@ export function usageIn(app: Application, region: Region, now: Instant): RegionU
         previous: from,
         isRollingOut,
         isJudged: rollout === judged,
+        isWatched: rollout === watchedIn(app, region, now),
         isOver:
           !isRollingOut &&
           (rollout !== stable ||
@@ -40,16 +44,19 @@ export function usageIn(app: Application, region: Region, now: Instant): RegionU
         tolerances: tolerancesOf(policy.metrics),
         accept: [...acceptedChanges(app, rollout), ...dismissedChanges],
         clearedAt,
+        freshSince: rollout.restartedAt === undefined ? 0 : webFreshSince(app, region, rollout, now),
         suspicion: suspicion && { since: suspicion.since, symptom: usageSuspicionOf(rollout)?.symptom },
       },
     ]
   })
   return {
-    serving: serving?.number,
+    // The failures of a release that stands in for an experiment must not become the record.
+    serving: swappedIn(app, region) ? undefined : serving?.number,
     verifications: recordsUses ? verifications : [],
     recordsUses,
     logging: stable && recordsErrors(stable) ? stable.number : undefined,
     errorWatch: errorWatchIn(app, region, now),
+    workerWatch: workerWatchIn(app, region, now),
   }
 }
 

@@ -8,7 +8,8 @@ import { dataChangeIn } from "../state/data-switch.ts"
 import { activeIn, lastStartedIn, stableIn, unhealthySince } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
-import { regionSuspicionOf } from "../state/suspicion.ts"
+import { isExperimenting, isSwapped, regionSuspicionOf } from "../state/suspicion.ts"
+import { testedSince } from "./fresh-instances.ts"
 
 /** The releases that are compared with the time before them now; at most one per region. */
 export const watchesOf = (app: Application, now: Instant): readonly Watch[] =>
@@ -29,7 +30,12 @@ export const watchesOf = (app: Application, now: Instant): readonly Watch[] =>
         accept: acceptedOf(app, rollout),
         outage: isRollingOut ? undefined : outageOf(rollout, region, now),
         unhealthySince: unhealthySince(region, number),
-        suspicion: suspicion && { symptom: suspicion.symptom, since: suspicion.since },
+        suspicion: suspicion && {
+          symptom: suspicion.symptom,
+          since: suspicion.since,
+          testedSince: testedSince(app, region, rollout),
+          isSwapped: isSwapped(rollout),
+        },
       },
     ]
   })
@@ -53,8 +59,7 @@ export function latestIn(app: Application, region: Region): Rollout | undefined 
 export function watchedIn(app: Application, region: Region, now: Instant): Rollout | undefined {
   const latest = latestIn(app, region)
   if (!latest || !usesHistory(latest)) return undefined
-  const isWatched =
-    isOpen(latest) || now < (watchedUntil(latest) ?? now) || latest.suspicion?.step === "comparison"
+  const isWatched = isOpen(latest) || now < (watchedUntil(latest) ?? now) || isExperimenting(latest)
   return isWatched ? latest : undefined
 }
 

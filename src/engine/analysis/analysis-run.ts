@@ -1,3 +1,4 @@
+import { isReady } from "../../core/instances/experiment-traffic.ts"
 import type { RolloutNumber } from "../../core/model/ids.ts"
 import type { ConfiguredWeight, Measurement, Observation } from "../../core/model/measurement.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
@@ -22,7 +23,8 @@ import { SignalCollector, type SignalParts } from "./signal-collector.ts"
 type Parts = SignalParts & Pick<Dependencies, "metrics">
 
 type RouterReading = TimedCounters & { readonly told?: ConfiguredWeight | undefined }
-type Reading = RouterReading & { readonly crashes: Crashes }
+/** `isUp`: the release has a ready instance. */
+type Reading = RouterReading & { readonly crashes: Crashes; readonly isUp: boolean }
 type Crashes = Readonly<Record<number, number>>
 
 /**
@@ -123,6 +125,7 @@ export class AnalysisRun {
       counters: read,
       crashes: crashesOf(state, spec),
       told: configuredWeightOf(state, spec),
+      isUp: state.regions.every((region) => region.name !== spec.region || isReady(region, spec.rollout)),
     }
     const last = this.#last
     this.#last = current
@@ -260,8 +263,10 @@ export class AnalysisRun {
       (result) =>
         !judged || result.from === result.to || result.from >= spec.judgeFrom || isOfEarlierStep(result),
     )
+    // Such an interval is evidence, but adds no time to the window.
+    const isIncomplete = this.#signals.isBehind || !last.isUp || !current.isUp
     return [
-      ...(this.#signals.isBehind ? seen.map((one): Measurement => ({ ...one, incomplete: true })) : seen),
+      ...(isIncomplete ? seen.map((one): Measurement => ({ ...one, incomplete: true })) : seen),
       ...this.#signals.take(),
       ...arrived.map((known) => (names.has(known.metric) ? byTraffic(known, this.#traffic) : known)),
     ]

@@ -40,6 +40,11 @@ export class LogTails {
     return sum
   }
 
+  /** Has no effect on a log that is being followed already. */
+  readFromStart(instance: InstanceId): void {
+    if (!this.#offsets.has(instance)) this.#offsets.set(instance, 0)
+  }
+
   forgetEnded(servers: ClusterView["servers"]): void {
     const present = new Set([...servers.values()].flatMap(({ instances }) => instances.map(({ id }) => id)))
     for (const instance of this.#offsets.keys()) if (!present.has(instance)) this.#offsets.delete(instance)

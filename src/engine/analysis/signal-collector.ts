@@ -10,6 +10,7 @@ import {
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
+import { logsRepeats } from "../../core/state/suspicion.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
 import type { ClusterView } from "../cluster/cluster-view.ts"
@@ -96,7 +97,9 @@ export class SignalCollector {
       endpointsBetween(spec, last, current),
     )
     start("logs", signalsFrom("logs"), () =>
-      withTimeout(clock, pace.call, signal, (limit) => this.#readLogs(spec, last, current, limit)),
+      withTimeout(clock, pace.call, signal, (limit) => this.#readLogs(spec, last, current, limit)).then(
+        (logs) => (logsRepeats(state.rollouts[spec.rollout] ?? {}, last.at) ? undefined : logs),
+      ),
     )
     start("resources", signalsFrom("resources"), () => this.#readResources(state, spec, current))
   }

@@ -75,11 +75,11 @@ describe("a late comparison about errors", () => {
     })
 
   it.each([
-    ["a slower release", verdict("worse", true, { metric: "latency_p95" }), "succeeded"],
-    ["a smaller body", atEndpoint("body", "smaller"), "succeeded"],
-    ["a failing endpoint", atEndpoint("errors", "5xx"), "aborting"],
-    ["a higher error rate", verdict("worse", true, { metric: "error_rate" }), "aborting"],
-  ])("that finds %s", (_, found, phase) => {
+    ["a slower release", verdict("worse", true, { metric: "latency_p95" }), "comparison"],
+    ["a smaller body", atEndpoint("body", "smaller"), "comparison"],
+    ["a failing endpoint", atEndpoint("errors", "5xx"), "restart"],
+    ["a higher error rate", verdict("worse", true, { metric: "error_rate" }), "restart"],
+  ])("that finds %s", (_, found, step) => {
     const service = withSecondRelease(watchedPolicy())
     service.run(15 * minute)
     service.behaviour = () => ({ errors: 0.3 })
@@ -92,7 +92,7 @@ describe("a late comparison about errors", () => {
       evidence: "e",
     }
     service.world.dispatch({ type: "evaluated", stage: "watching", ...fact }, "immunity")
-    expect(rolloutOf(service).phase.name).toBe(phase)
+    expect(rolloutOf(service).suspicion?.step).toBe(step)
   })
 
   it("that stays undecided is not called external", () => {

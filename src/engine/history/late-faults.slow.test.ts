@@ -37,16 +37,25 @@ function failIn(service: WatchedService, harm: Behaviour = { errors: 1 }) {
 const webOf = (service: WatchedService, commit: string) =>
   service.world.instances("prod").filter(({ release }) => release.startsWith(commit))
 
+function command(service: WatchedService, input: Parameters<WatchedService["world"]["dispatch"]>[0]) {
+  expect(service.world.dispatch(input).refused).toBeUndefined()
+  service.run(minute)
+  return service
+}
+
+const withControl = ["comparison", "restart", "comparison"]
+const oneCopy = watchedPolicy({}, { strategy: "recreate", size: 1, holdback: undefined })
+
 describe("a fault that begins after the rollout", () => {
   it.each([
-    [{ errors: 1 }, 1.5],
-    [{ errors: 0.1 }, 4],
-    [{ slowdown: 50 }, 10],
-  ])("is rolled back when the kept release does better: %o", (harm, minutes) => {
+    [{ errors: 1 }, 2, withControl],
+    [{ errors: 0.1 }, 6, withControl],
+    [{ slowdown: 50 }, 10, ["comparison"]],
+  ])("is rolled back when the kept release does better: %o", (harm, minutes, steps) => {
     const service = failIn(afterRollout(), harm)
     const took = service.run(30 * minute, () => service.weightOf("a1") === 100)
     service.run(minute)
-    expect([outcomeOf(service), experimentsOf(service)]).toEqual([rolledBack, ["comparison"]])
+    expect([outcomeOf(service), experimentsOf(service)]).toEqual([rolledBack, steps])
     expect(took).toBeLessThanOrEqual(minutes * minute)
     expect(statusText(service)).toContain("a fault appeared after its rollout")
   })
@@ -68,7 +77,27 @@ describe("a fault that begins after the rollout", () => {
     for (const { id } of webOf(service, "b2")) service.world.fail(id)
     service.world.observe()
     service.run(5 * minute)
-    expect([outcomeOf(service), experimentsOf(service)]).toEqual([rolledBack, ["comparison"]])
+    expect([outcomeOf(service), experimentsOf(service)]).toEqual([rolledBack, withControl])
+  })
+
+  it("is rolled back although the previous release has stopped", () => {
+    const service = failIn(command(afterRollout(), { type: "release-pools", region: "prod", reason: "cost" }))
+    service.run(10 * minute)
+    expect([outcomeOf(service), experimentsOf(service)]).toEqual([rolledBack, withControl])
+  })
+
+  it("is rolled back with one copy, and the two releases never run together", () => {
+    const service = failIn(afterRollout(oneCopy))
+    service.run(10 * minute, () => service.isRunning("a1") && service.isRunning("b2"))
+    expect([outcomeOf(service), experimentsOf(service)]).toEqual([rolledBack, ["restart", "swap", "recheck"]])
+  })
+
+  it("causes one swap if the previous release has it too, and the release then runs again", () => {
+    const service = afterRollout(oneCopy)
+    service.behaviour = () => ({ errors: 1 })
+    service.run(30 * minute)
+    expect([outcomeOf(service), experimentsOf(service)]).toEqual([promoted, ["restart", "swap"]])
+    expect([service.weightOf("b2"), service.isRunning("a1")]).toEqual([100, false])
   })
 
   it("is not suspected while its instances fail their health check but serve every request", () => {
@@ -229,10 +258,6 @@ describe("without an experiment", () => {
       "releases before b200000 were closed by a hotfix or by pools close",
       () => command(afterRollout(), { type: "close-pools", reason: "CVE" }),
     ],
-    [
-      "the previous release is not running",
-      () => command(afterRollout(), { type: "release-pools", region: "prod", reason: "cost" }),
-    ],
   ])("the evidence and the rollback command are reported, because %s", (reason, create) => {
     const service = failIn(create())
     service.run(20 * minute)
@@ -261,12 +286,6 @@ describe("without an experiment", () => {
     service.run(20 * minute)
     expect(rolloutOf(service).suspicion).toBeUndefined()
   })
-
-  function command(service: WatchedService, input: Parameters<WatchedService["world"]["dispatch"]>[0]) {
-    expect(service.world.dispatch(input).refused).toBeUndefined()
-    service.run(minute)
-    return service
-  }
 })
 
 describe("other releases and regions", () => {

@@ -1,3 +1,4 @@
+import { swappedIn } from "../../core/instances/swap.ts"
 import { recentFor } from "../../core/judge/history/assess.ts"
 import { largestCounts } from "../../core/model/counts.ts"
 import { type ProcessPoint, resourceNames, type WorkerPeriod } from "../../core/model/history.ts"
@@ -6,6 +7,7 @@ import type { Counts } from "../../core/model/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
 import { typeOf, web } from "../../core/state/process-types.ts"
+import { logsRepeats } from "../../core/state/suspicion.ts"
 import { recordsFor } from "../../core/watch/watch.ts"
 import type { AgentInstance } from "../../ports/agent.ts"
 import { trafficResolution } from "../../ports/traffic-history.ts"
@@ -37,6 +39,9 @@ export type LogReading = {
 const maxLogs = 4
 
 const maxSignatures = 3
+
+/** An instance is read from when it is ready, which may be this long after its start. */
+const startTime: Duration = 30_000
 
 /** A resource that has changed by less than this share needs no new point. */
 const minChange = 0.02
@@ -92,9 +97,10 @@ export class ProcessRecorder {
         ? undefined
         : logSizes === before?.logSizes
           ? {}
-          : await this.#errors(group, servers, signal)
+          : await this.#errors(group, servers, from < at ? from : undefined, signal)
       const logged = process === web ? undefined : read
-      if (read) this.#readings.push({ region, pool, process, at, errors: read })
+      const hasRepeats = process === web && logsRepeats(state.rollouts[pool] ?? {}, from)
+      if (read && !hasRepeats) this.#readings.push({ region, pool, process, at, errors: read })
       if (logged && from < at)
         periods.set(region, [...(periods.get(region) ?? []), { from, to: at, process, errors: logged }])
       const errors = largestCounts([before?.errors ?? {}, logged ?? {}], maxSignatures)
@@ -116,8 +122,9 @@ export class ProcessRecorder {
 
   /** The errors of the whole group, estimated from some of its logs; undefined if they cannot be read. */
   async #errors(
-    { instances }: Group,
+    { process, instances }: Group,
     servers: ClusterView["servers"],
+    readBefore: Instant | undefined,
     signal: AbortSignal,
   ): Promise<Counts | undefined> {
     const { agents, clock, pace } = this.#parts
@@ -125,6 +132,9 @@ export class ProcessRecorder {
     const logs = this.#logs
     logs.forgetEnded(servers)
     const ids = instances.slice(0, maxLogs).map(({ id }) => id)
+    // A worker takes its first jobs at once, and their errors may be all that an experiment gets.
+    for (const { id, startedAt } of process === web ? [] : instances.slice(0, maxLogs))
+      if (readBefore !== undefined && startedAt > readBefore - startTime) logs.readFromStart(id)
     // The loop reports an unreachable server.
     const errors = await withTimeout(clock, pace.call, signal, (limit) =>
       logs.newErrors(ids, servers, limit),
@@ -142,9 +152,11 @@ function groupsOf(state: Application, servers: ClusterView["servers"]): readonly
   const reports = new Map(
     [...servers.values()].flatMap(({ instances }) => instances.map((one) => [one.id, one] as const)),
   )
-  return state.regions.flatMap(({ name: region, instances, stable, active }) => {
+  return state.regions.flatMap((place) => {
+    const { name: region, instances, stable, active } = place
+    const pools = [stable, active, swappedIn(state, place)?.number]
     const running = Object.values(instances).filter(
-      ({ pool, state, retired }) => (pool === stable || pool === active) && state !== "starting" && !retired,
+      ({ pool, state, retired }) => pools.includes(pool) && state !== "starting" && !retired,
     )
     return [...Map.groupBy(running, (instance) => `${instance.pool}/${typeOf(instance)}`).values()].flatMap(
       (members) => {

@@ -128,7 +128,7 @@ it("takes each use once, by its own clock, and none from before it started", () 
     client: 1,
     origin: 1,
     isBrowser: true,
-    states: ["status:500"],
+    states: ["status:403"],
   }
   const read = (now: number, ...times: number[]) => {
     const uses = times.map((at) => ({ ...use, id: at, at: at + 7 }))
@@ -142,5 +142,5 @@ it("takes each use once, by its own clock, and none from before it started", () 
   expect([read(1_000, 900), read(2_000, 900, 1_500)]).toEqual([[], []])
   inbox.setCompared("shop", "eu", ["POST /notes"])
   expect(read(3_000, 900, 1_500, 2_500)).toEqual(["shop/eu"])
-  expect(inbox.take("shop", "eu").map(({ at }) => at)).toEqual([1_500, 2_500])
+  expect(inbox.take("shop", "eu").uses.map(({ at }) => at)).toEqual([1_500, 2_500])
 })

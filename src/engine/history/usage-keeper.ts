@@ -1,10 +1,11 @@
-import { storable, withReportedUse } from "../../core/judge/usage/update-record.ts"
+import { storable, withCountedFailures, withReportedUse } from "../../core/judge/usage/update-record.ts"
 import { noUsage, type UsageRecord } from "../../core/judge/usage/usage-record.ts"
 import { type Verified, verify } from "../../core/judge/usage/verify.ts"
 import { describeErrors } from "../../core/model/describe-errors.ts"
 import type { RegionName } from "../../core/model/ids.ts"
-import type { Instant } from "../../core/model/time.ts"
+import type { Duration, Instant } from "../../core/model/time.ts"
 import type { RegionUsage } from "../../core/model/usage.ts"
+import { isExperimenting, usageSuspicionOf, type Watched } from "../../core/state/suspicion.ts"
 import { usageIn } from "../../core/watch/verification.ts"
 import type { Clock } from "../../ports/clock.ts"
 import { trafficResolution } from "../../ports/traffic-history.ts"
@@ -23,6 +24,12 @@ type Kept = {
   /** `key`: the part of the application's state on which the result depends. */
   latest?: Verified & { readonly key: string }
 }
+
+/** Longer than the previous worker usually runs in an experiment. */
+const followedFor: Duration = 5 * 60_000
+
+const awaitsUses = (rollout: Watched): boolean =>
+  rollout.repeat !== undefined || (isExperimenting(rollout) && usageSuspicionOf(rollout) !== undefined)
 
 /** Keeps the usage record of each of an application's regions, and compares its releases with it. */
 export class UsageKeeper {
@@ -48,17 +55,33 @@ export class UsageKeeper {
     for (const [region, usage] of wanted) {
       if (!usage || signal.aborted) continue
       const kept = this.#regions.get(region) ?? (await this.#load(region))
-      for (const use of this.#history.traffic.uses.take(state.app, region))
-        kept.record = withReportedUse(kept.record, usage, use)
+      const { uses, failed, repeated } = this.#history.traffic.uses.take(state.app, region)
+      for (const use of uses) kept.record = withReportedUse(kept.record, usage, use)
+      kept.record = withCountedFailures(kept.record, usage, failed)
+      if (repeated && repeated.round !== kept.record.repeated?.round)
+        kept.record = { ...kept.record, repeated }
       kept.record = withProcessErrors(kept.record, state, region, logged)
-      const { assessment, errors } = this.#verify(region, kept, usage)
-      if (assessment?.symptom || assessment?.evidence)
+      const { assessment, errors, workers } = this.#verify(region, kept, usage)
+      const isRepeating = state.rollouts[assessment?.rollout ?? 0]?.repeat !== undefined
+      if (
+        assessment &&
+        (assessment.symptom || assessment.evidence || assessment.failedReads[0] || isRepeating)
+      )
         await this.#ledger.apply({
           type: "usage-assessed",
           assessment,
           at: this.#clock.now(),
           by: "immunity",
         })
+      if (workers)
+        await this.#ledger.apply({
+          type: "workers-assessed",
+          assessment: workers,
+          at: this.#clock.now(),
+          by: "immunity",
+        })
+      const judged = this.#ledger.state.rollouts[assessment?.rollout ?? 0] ?? {}
+      this.#history.traffic.uses.setExperimenting(state.app, region, awaitsUses(judged))
       if (usage.errorWatch && errors?.due.length)
         await this.#ledger.apply({
           type: "errors-found",
@@ -70,6 +93,14 @@ export class UsageKeeper {
       // A suspicion outlives a crash, so its evidence is saved at once.
       await this.#save(region, kept, assessment?.symptom !== undefined && assessment.since === undefined)
     }
+  }
+
+  /** Whether a worker has just logged a new error, or an experiment waits for its next one. */
+  get followsWorkers(): boolean {
+    return [...this.#regions.values()].some(({ latest }) => {
+      const lastAt = latest?.workers?.readings.at(-1)?.at ?? 0
+      return this.#clock.now() - lastAt < followedFor
+    })
   }
 
   async #load(region: RegionName): Promise<Kept> {
@@ -117,6 +148,7 @@ export class UsageKeeper {
     await this.#history.store.saveUsage(this.#ledger.app, region, undefined)
     this.#regions.delete(region)
     this.#history.traffic.uses.setCompared(this.#ledger.app, region, [])
+    this.#history.traffic.uses.setExperimenting(this.#ledger.app, region, false)
     this.#conditions.clear({ kind: "awaiting-use", region })
     this.#conditions.clear({ kind: "new-errors", region })
   }

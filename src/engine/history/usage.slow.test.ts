@@ -212,11 +212,14 @@ describe("a change that may be intended", () => {
     },
   )
 
-  it("is found on a single instance, where the previous release cannot run", () => {
+  it("is only announced with one copy too, which is not restarted for it", () => {
     const service = afterQuietRelease(usagePolicy({}, { strategy: "recreate", size: 1 }), () => page())
-    service.respond = () => ({ ...page("trace"), logs: "Render failed: template error" })
-    service.use(1, team, [list])
-    expect(service.status).toMatch(/^Degraded.*showed a stack trace.*two releases may not serve at once/)
+    service.respond = () => page("trace")
+    service.use(2, team, [list])
+    expect([service.status, service.story]).toEqual([
+      expect.stringMatching(/^Degraded.*showed a stack trace/),
+      ["reported unknown"],
+    ])
   })
 })
 

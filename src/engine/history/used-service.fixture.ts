@@ -147,9 +147,10 @@ export class UsedService {
     if (!usage) return
     const logged = withProcessErrors(this.record, world.state, "prod", this.#readings.splice(0))
     this.#verified = verify(logged, usage, world.now)
-    const { record, assessment, errors } = this.#verified
+    const { record, assessment, errors, workers } = this.#verified
     this.record = record
     if (assessment) world.dispatch({ type: "usage-assessed", assessment }, "immunity")
+    if (workers) world.dispatch({ type: "workers-assessed", assessment: workers }, "immunity")
     if (usage.errorWatch && errors?.due.length)
       world.dispatch(
         { type: "errors-found", rollout: usage.errorWatch.rollout, errors: errors.due },

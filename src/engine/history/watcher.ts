@@ -107,7 +107,9 @@ export class Watcher {
   async #update(state: Application, cluster: ClusterView, signal: AbortSignal): Promise<void> {
     this.#history.traffic.allowEndpoints(state.app, recordsFor(state, "endpoints"))
     const isRecorded = state.regions.some((region) => stableIn(state, region)?.policy.signals?.history)
-    if (isRecorded && (this.#readAt === 0 || this.#clock.mono() - this.#readAt >= 0.95 * this.#interval)) {
+    // Every delay costs further jobs.
+    const pause = this.#usage.followsWorkers ? 0 : 0.95 * this.#interval
+    if (isRecorded && (this.#readAt === 0 || this.#clock.mono() - this.#readAt >= pause)) {
       this.#readAt = this.#clock.mono()
       await this.#record(await this.#processes.read(state, cluster, signal))
     }

@@ -133,12 +133,13 @@ export function countersOf({ boot, at, routes }: Stats): RouterCounters {
     at,
     routes: mapValues(
       routes,
-      ({ pools, mirror, endpoints, failedAt, onlyClient, popular, uses, interventions }) => ({
+      ({ pools, mirror, endpoints, failedAt, onlyClient, popular, uses, repeated, interventions }) => ({
         ...(interventions && { interventions }),
         ...(onlyClient !== undefined && { onlyClient }),
         ...(endpoints && { endpoints }),
         ...(failedAt && { failedAt }),
         ...(popular && { popular }),
+        ...(repeated && { repeated }),
         ...(uses && { uses: uses.map((use) => ({ ...use, pool: poolNumber(use.pool) })) }),
         pools: mapValues(pools, (instances) => mapValues(instances, ofInstance)),
         mirror: mirror && {

@@ -32,6 +32,7 @@ function mergeFailures(all: readonly Readonly<Record<string, number>>[]): Readon
 
 function mergeRoute(a: RouteStats, b: RouteStats): RouteStats {
   const mirror = a.mirror && b.mirror ? mergeMirror(a.mirror, b.mirror) : (a.mirror ?? b.mirror)
+  const repeated = (a.repeated?.round ?? 0) > (b.repeated?.round ?? 0) ? a.repeated : b.repeated
   return {
     pools: mergeBy(a.pools, b.pools, (one, other) => mergeBy(one, other, mergeCounters)),
     own: addUp(a.own, b.own),
@@ -44,6 +45,7 @@ function mergeRoute(a: RouteStats, b: RouteStats): RouteStats {
     ...((a.uses ?? b.uses) && {
       uses: [...(a.uses ?? []), ...(b.uses ?? [])].sort((one, other) => one.at - other.at).slice(-maxUses),
     }),
+    ...(repeated && { repeated }),
     ...(b.popular && { popular: b.popular.length >= (a.popular?.length ?? 0) ? b.popular : a.popular }),
     ...((a.endpoints ?? b.endpoints) && {
       endpoints: mergeBy(a.endpoints ?? {}, b.endpoints ?? {}, (one, other) => mergeBy(one, other, addUp)),

@@ -41,6 +41,6 @@ it.each<[string, string, Partial<RouteTable>, string | undefined, boolean, strin
 ])("assigns %s", (_, headers, more, ...expected) => {
   const route = new Route(table, new RouteCounters(), defaultLimits, Math.random)
   route.apply({ ...table, ...more }, () => expect.unreachable(), 0)
-  const assignment = new Assignment(route, requestWith(headers), "10.0.0.7", () => "new")
+  const assignment = new Assignment(route, requestWith(headers), "10.0.0.7", () => "new", 0)
   expect([assignment.client, assignment.randomized, assignment.pinnedPool]).toEqual(expected)
 })

@@ -46,7 +46,13 @@ export class Assignment {
   readonly #address: string | undefined
   readonly #divertedPool: string | undefined
 
-  constructor(route: Route, head: RequestHead, address: string | undefined, newId: () => string) {
+  constructor(
+    route: Route,
+    head: RequestHead,
+    address: string | undefined,
+    newId: () => string,
+    tick: number,
+  ) {
     const { table } = route
     this.#at = route.pins ? Date.now() : 0
     const pins = route.pins?.isActive(this.#at) ? route.pins : undefined
@@ -64,10 +70,12 @@ export class Assignment {
     this.session = session
     this.#affinity = key !== undefined && table.affinity ? { key } : session?.affinity
     const unit = key ?? this.#id
-    this.#point = session?.point ?? (unit === undefined ? route.nextPoint() : route.pointOf(unit))
+    const point = session?.point ?? (unit === undefined ? route.nextPoint() : route.pointOf(unit))
     if (unit === undefined && !this.#affinity)
       this.#redirectingPool = route.counters.endpoints.split?.redirectingPool(head.target)
     this.#address = address
+    // The canary's share begins at 0.
+    this.#point = this.#isFirstUser(head, point, tick) ? 0 : point
     const ownPool = session?.binding?.member?.pool ?? this.#pin?.pool
     const { diversion } = route
     this.#divertedPool = diversion?.takes(this.clientIds(head), ownPool) ? diversion.pool : undefined
@@ -150,6 +158,16 @@ export class Assignment {
     return dependsOnRelease && mayBeStored(this.request, response) && !isFingerprinted(this.request, response)
       ? asPrivate(response)
       : response
+  }
+
+  #isFirstUser(head: RequestHead, point: number, tick: number): boolean {
+    const route = this.#route
+    const { firstUser } = route
+    // Only a pin keeps the requests of that page on the canary.
+    if (!firstUser?.isNeeded || !this.#pins || this.kind !== "navigation") return false
+    const key = this.#key
+    const pool = (key === undefined ? undefined : route.forcedPool(key)) ?? route.poolAt(point, tick)
+    return firstUser.takes(this.clientIds(head), pool)
   }
 
   #setsPin(response: ResponseHead, pool: string, pins: ReleasePins): boolean {

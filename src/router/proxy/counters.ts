@@ -141,10 +141,12 @@ export class RouteCounters {
     const failedAt = this.endpoints.failures.toJSON()
     const popular = this.endpoints.popularRequests()
     const uses = this.endpoints.usage?.toJSON()
+    const repeated = this.endpoints.usage?.keptReads.result
     const interventions = this.interventions.recent()
     return {
       ...(interventions.length > 0 && { interventions }),
       ...(uses && { uses }),
+      ...(repeated && { repeated }),
       ...(popular && { popular }),
       pools: Object.fromEntries(pools),
       own: Object.fromEntries(this.own),

@@ -84,7 +84,7 @@ export class Exchange implements Receiver, Ticking {
     if (maintenance !== undefined && !bypassesMaintenance(route.table, request))
       return this.#fail(503, "maintenance", customMaintenancePage ?? maintenance)
     const address = origin.forwarded?.client ?? origin.address
-    this.#assignment = new Assignment(route, request, address, this.#context.userId)
+    this.#assignment = new Assignment(route, request, address, this.#context.userId, this.#context.coarse())
     this.#recorded = this.#assignment.recordedBody
     this.#attempt(now)
     if (mirror && this.#member) this.#record.mirrored = this.#context.copy(route, request, origin)

@@ -9,13 +9,6 @@ import { type MirrorCounters, MirrorPair } from "./mirror-counters.ts"
 import type { ProxyContext, Ticking } from "./proxy-context.ts"
 import type { Member, Route } from "./route.ts"
 
-/** Whether a request can be repeated without side effects. */
-export const isCopyable = (head: RequestHead): boolean =>
-  (head.method === "GET" || head.method === "HEAD") &&
-  head.framing.kind === "none" &&
-  head.upgrade === undefined &&
-  !head.connection.includes("upgrade")
-
 /**
  * Sends a mirrored request to the mirrored route without delaying the user: a mirrored request that cannot
  * start immediately is dropped and counted.

@@ -89,14 +89,16 @@ export class RequestRecord implements AccessEntry {
     this.#followed = this.#followOn(member, unit)
   }
 
-  #followOn({ pool }: Member, unit: Unit): FollowedRequest | undefined {
+  #followOn({ pool, instance }: Member, unit: Unit): FollowedRequest | undefined {
     const { request } = this
     const tracker = this.route.counters.endpoints
     const startedAt = this.#attemptAt
     if (!tracker.usage?.follows(startedAt) || request.method === "HEAD" || request.method === "OPTIONS")
       return undefined
     this.endpoints ??= tracker.endpointsOf(request)
-    const attempt = { request, endpoints: this.endpoints, ids: unit.clientIds(request), pool, startedAt }
+    const { endpoints, origin } = this
+    const ids = unit.clientIds(request)
+    const attempt = { request, origin, endpoints, ids, pool, instance: instance.id, startedAt }
     return new FollowedRequest(tracker.usage, attempt)
   }
 

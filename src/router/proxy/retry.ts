@@ -36,3 +36,10 @@ export function mayTryAgain(attempt: Attempt): boolean {
   if (attempt.failure !== "reset" || !attempt.wasReused || attempt.sawBytes || !attempt.isSafe) return false
   return attempt.replays < Math.max(leastBudget, budget * attempt.underWay)
 }
+
+/** Whether a request can be repeated without side effects. */
+export const isCopyable = (head: RequestHead): boolean =>
+  (head.method === "GET" || head.method === "HEAD") &&
+  head.framing.kind === "none" &&
+  head.upgrade === undefined &&
+  !head.connection.includes("upgrade")

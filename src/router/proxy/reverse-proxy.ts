@@ -20,11 +20,13 @@ import type { Entrypoint } from "./dispatch.ts"
 import { byHost } from "./host-names.ts"
 import { type HealthMark, type InFlightKind, Instance, type InstanceStatus } from "./instance.ts"
 import type { Limits } from "./limits.ts"
-import { isCopyable, sendCopy } from "./mirror.ts"
+import { sendCopy } from "./mirror.ts"
 import { MirrorCounters } from "./mirror-counters.ts"
 import { mayCopy, RecentMirroredRequests, withoutUserHeaders } from "./mirror-filter.ts"
 import { evenPoints } from "./pool-selection.ts"
 import type { ProxyContext, Ticking } from "./proxy-context.ts"
+import { followRepeats } from "./repeats.ts"
+import { isCopyable } from "./retry.ts"
 import { Route } from "./route.ts"
 import { RunningClock } from "./running-clock.ts"
 import { StreamDeadlines } from "./stream-deadlines.ts"
@@ -162,7 +164,10 @@ export class ReverseProxy {
     this.#formerListeners = new Map(
       entries(({ route, formerListen }) => (formerListen ? [formerListenerOf(route)] : [])),
     )
-    for (const route of this.#routes.values()) route.letGo()
+    for (const route of this.#routes.values()) {
+      route.letGo()
+      followRepeats(this.#context, route)
+    }
     this.#forgetInstances(wanted)
   }
 

@@ -5,6 +5,7 @@ import { PageLoads } from "../skew/page-loads.ts"
 import { ReleasePins } from "../skew/release-pins.ts"
 import { Diversion } from "../usage/diversion.ts"
 import type { Counters, RouteCounters } from "./counters.ts"
+import { FirstUser } from "./first-user.ts"
 import { pointOf } from "./hash-point.ts"
 import type { Instance } from "./instance.ts"
 import type { Limits } from "./limits.ts"
@@ -58,6 +59,8 @@ export class Route {
   readonly pollingSessions = new PollingSessions()
   /** The canary while it has traffic, or else the stable pool. */
   newestPool: string | undefined
+  /** Undefined unless a canary shares the traffic. */
+  firstUser: FirstUser | undefined
   /** Undefined outside of such an experiment. */
   diversion: Diversion | undefined
   /** Undefined unless the route names any. */
@@ -96,6 +99,7 @@ export class Route {
     this.pins = table.skew && new ReleasePins(table)
     this.diversion = Diversion.of(table)
     this.rules = RequestRules.of(table)
+    this.firstUser = FirstUser.of(table, this.firstUser)
     this.pageLoads.setHosts(table.hosts ?? [])
     this.proxies = table.trustedProxies && new TrustedProxies(table.trustedProxies)
     if (table.sticky.by !== "address") this.counters.sawAddress(undefined)
@@ -204,6 +208,11 @@ export class Route {
     return { kind: "nobody", full }
   }
 
+  /** The pool that the weights give to a point in [0, 1). */
+  poolAt(point: number, now: number): string | undefined {
+    return poolAt(this.#weighted(now), point)?.pool
+  }
+
   /** Whether new instances, and with them perhaps a pool, still get less than their share of the traffic. */
   isRamping(now: number): boolean {
     return this.#slowStart.isActive(now)
@@ -216,9 +225,9 @@ export class Route {
   }
 
   /** A usable instance of exactly this pool. */
-  memberOf(name: string, now: number): Member | undefined {
+  memberOf(name: string, now: number, affinity?: Affinity): Member | undefined {
     const pool = this.#ordered.find((one) => one.pool === name)
-    const member = pool && this.#among(pool, [], false, now)
+    const member = pool && this.#among(pool, [], false, now, affinity)
     return member === "full" ? undefined : member
   }
 

@@ -1,7 +1,7 @@
 import { namesSignIn } from "../../core/model/visits.ts"
 import { serverErrors } from "../../core/responses/outcomes.ts"
 import type { Traits } from "../../core/responses/traits.ts"
-import { sentToSignIn, unnamedEndpoint } from "../../core/responses/use.ts"
+import { deadLink, sentToSignIn, unnamedEndpoint } from "../../core/responses/use.ts"
 import type { UseJson } from "../../protocol/router.ts"
 import { copyOf } from "../endpoints/copy-of.ts"
 import type { RequestEndpoints } from "../endpoints/request-endpoints.ts"
@@ -13,7 +13,6 @@ import {
   typeFeature,
 } from "../endpoints/response-features.ts"
 import { hashOf } from "../endpoints/sightings.ts"
-import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import { accessOutcome, isAnonymous } from "../samples/anonymous-access.ts"
 import { BodyCapture } from "../samples/body-capture.ts"
@@ -21,12 +20,12 @@ import type { Inspector } from "../samples/inspector.ts"
 import { pathOf } from "../skew/assets.ts"
 import { isHtml, requestKind } from "../skew/request-kind.ts"
 import type { ClientIds } from "./client-ids.ts"
+import { type KeptRead, referringPath } from "./kept-reads.ts"
 import { isBookmark, type Reception, receptionOf } from "./reception.ts"
 import { reportedTraits } from "./reported-traits.ts"
 import type { Form, UsageLog } from "./usage-log.ts"
 
-type Attempt = {
-  readonly request: RequestHead
+type Attempt = KeptRead & {
   readonly endpoints: RequestEndpoints
   readonly ids: ClientIds
   readonly pool: string
@@ -56,6 +55,7 @@ export class FollowedRequest {
     const { request } = this.#attempt
     const { status } = response
     const reception = receptionOf(request, response, isSecure)
+    const isDeadLink = status === 404 && this.#followsOwnLink()
     const states = [
       reception === "loop" || reception === "moved"
         ? reception
@@ -63,16 +63,32 @@ export class FollowedRequest {
       "prompt",
       ...(reception === "served" ? [latencyFeature(ms)] : []),
       ...(reception === "sent-to-sign-in" && request.method !== "GET" ? [sentToSignIn] : []),
+      ...(isDeadLink ? [deadLink] : []),
     ]
     const traits = this.#log.signals && isAnonymous(request) ? accessOutcome(request, response) : undefined
-    const isExplained = this.#attempt.ids.isBrowser && this.#noteSitting(reception, response)
+    const isExplained = this.#attempt.ids.isBrowser && this.#noteSitting(reception, response) && !isDeadLink
     if (this.#attempt.ids.isBrowser) this.#followForm(reception, response, isSecure)
     this.#response = response
     this.#begin(states, reception === "served", {
       ...(isExplained && { isExplained }),
       ...(traits && { traits }),
     })
+    if (status >= 500) this.#keep(status, ms)
     if (status >= 300 || status === 101) this.#report()
+  }
+
+  #keep(status: number, ms: number): void {
+    const { request, origin, instance, ids } = this.#attempt
+    if (!this.#use || !ids.isBrowser || this.#use.endpoint === unnamedEndpoint) return
+    const keptAs = this.#log.keptReads.keep({ request, origin, instance }, status, ms)
+    if (keptAs !== undefined) this.#use = { ...this.#use, keptAs }
+  }
+
+  /** Whether the browser has opened this page from the latest one that the same release served it. */
+  #followsOwnLink(): boolean {
+    const { request, ids, pool } = this.#attempt
+    const from = ids.isBrowser && requestKind(request) === "navigation" ? referringPath(request) : undefined
+    return from !== undefined && this.#log.sittings.isLatestPage(ids, pool, hashOf(from))
   }
 
   /** Undefined unless the response is sampled. The use is then reported with its traits. */
@@ -137,7 +153,7 @@ export class FollowedRequest {
     this.#log.sittings.served(
       ids,
       pool,
-      { isPage, isWrite: endpoints.calls.some((call) => call.isWrite) },
+      { isPage, isWrite: endpoints.calls.some((call) => call.isWrite), target: hashOf(request.target) },
       Date.now(),
     )
   }

@@ -4,6 +4,8 @@ import type { ClientIds } from "./client-ids.ts"
 type Sitting = {
   /** The pool of the browser's latest page; undefined for a front end that is served elsewhere. */
   pagePool: string | undefined
+  /** The hash of that page's path and query. */
+  page: number | undefined
   pool: string
   servedAt: number
   wroteAt: number
@@ -13,7 +15,8 @@ type Sitting = {
 const recentMs = 10 * 60_000
 const maxBrowsers = 500
 
-export type Served = { readonly isPage: boolean; readonly isWrite: boolean }
+/** `target`: the hash of the path and query. */
+export type Served = { readonly isPage: boolean; readonly isWrite: boolean; readonly target: number }
 
 /**
  * Remembers what each browser has just done, to recognize refusals that say nothing about a release: sessions expire,
@@ -22,15 +25,21 @@ export type Served = { readonly isPage: boolean; readonly isWrite: boolean }
 export class Sittings {
   readonly #byClient = new RecentMap<Sitting>(maxBrowsers)
 
-  served(ids: ClientIds, pool: string, { isPage, isWrite }: Served, now: number): void {
+  served(ids: ClientIds, pool: string, { isPage, isWrite, target }: Served, now: number): void {
     const before = this.#of(ids)
     const sitting = {
       pagePool: isPage ? pool : before?.pagePool,
+      page: isPage ? target : before?.page,
       pool,
       servedAt: now,
       wroteAt: isWrite ? now : before?.pool === pool ? before.wroteAt : 0,
     }
     this.#byClient.set(ids.client, sitting)
+  }
+
+  isLatestPage(ids: ClientIds, pool: string, target: number): boolean {
+    const sitting = this.#of(ids)
+    return sitting?.pagePool === pool && sitting.page === target
   }
 
   signedOut(ids: ClientIds): void {

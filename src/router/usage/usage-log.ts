@@ -5,6 +5,7 @@ import { RecentMap } from "../endpoints/recent-map.ts"
 import { combine, hashOf } from "../endpoints/sightings.ts"
 import type { Sample } from "../samples/sample.ts"
 import type { ClientIds } from "./client-ids.ts"
+import { KeptReads } from "./kept-reads.ts"
 import { Sittings } from "./sittings.ts"
 
 /** Allows `burst` events at once, and `perSecond` on average. */
@@ -59,6 +60,7 @@ const remembered = { endpoints: 300, clients: 1_000, unnamed: 30 }
  */
 export class UsageLog {
   readonly sittings = new Sittings()
+  readonly keptReads = new KeptReads()
   /** Undefined while no response is sampled. */
   signals: Sample["signals"] | undefined
   readonly #uses = new Allowance(80, 4)

@@ -113,10 +113,10 @@ describe("the uses of a route", () => {
 
 it("does not hold the form of an older release's page against a release", () => {
   const [sittings, ids] = [new Sittings(), idsOf(browser("10.0.0.1"))]
-  sittings.served(ids, "r1", { isPage: true, isWrite: false }, 0)
-  sittings.served(ids, "r2", { isPage: false, isWrite: false }, 1_000)
+  sittings.served(ids, "r1", { isPage: true, isWrite: false, target: 1 }, 0)
+  sittings.served(ids, "r2", { isPage: false, isWrite: false, target: 1 }, 1_000)
   expect(sittings.explainsRefusal(ids, "r2", true, 2_000)).toBe(true)
-  sittings.served(ids, "r2", { isPage: true, isWrite: false }, 3_000)
+  sittings.served(ids, "r2", { isPage: true, isWrite: false, target: 1 }, 3_000)
   expect(sittings.explainsRefusal(ids, "r2", true, 4_000)).toBe(false)
 })
 

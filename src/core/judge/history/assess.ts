@@ -55,7 +55,8 @@ export function assess(watch: Watch, history: RegionHistory, now: Instant): Asse
   const found = outage ?? firstOf(candidates, symptomOf) ?? leakIn(records, watch)
   const symptom = found && withOnset(found, history.stored ?? [])
   // The trend of a release that is down shows whether the kept one serves well.
-  const trend = trendIn(watch, watch.isRollingOut || outage ? recent : withoutKeptPool(recent, watch), now)
+  const countsKeptPool = watch.isRollingOut || outage !== undefined || watch.suspicion?.isSwapped
+  const trend = trendIn(watch, countsKeptPool ? recent : withoutKeptPool(recent, watch), now)
   if (!watch.isRollingOut) return { symptom, trend }
   const hint = symptom ? undefined : firstOf(candidates, hintOf)
   return {
@@ -148,9 +149,10 @@ function withoutKeptPool(recent: Recent, { rollout, previous }: Watch): Recent {
 /** A leak never counts as over, because a restart only hides it. Requests do not show the end of crashes. */
 function trendIn(watch: Watch, recent: Recent, now: Instant): Trend | undefined {
   if (!watch.suspicion) return undefined
-  const { symptom, since: changedAt } = watch.suspicion
+  const { symptom, testedSince } = watch.suspicion
   if (!isRate(symptom)) return "worse"
-  return trendOf(samplesOf(symptom, since(recent, changedAt + settleTime, now), watch), symptom)
+  if (testedSince === undefined) return "unclear"
+  return trendOf(samplesOf(symptom, since(recent, testedSince + settleTime, now), watch), symptom)
 }
 
 function wasHealthy(periods: readonly Period[], { rollout }: Watch): boolean {

@@ -1,16 +1,21 @@
+import { sumOf } from "../../model/counts.ts"
 import { type Proportion, rateOf } from "../../model/proportion.ts"
 import { thresholds } from "../../model/thresholds.ts"
-import type { UsageEvidence, UsageSymptom, Verification } from "../../model/usage.ts"
+import { isFailure, type UsageEvidence, type UsageSymptom, type Verification } from "../../model/usage.ts"
 import { responseRules } from "../../responses/rules.ts"
 import { excessLogE } from "../unpaired.ts"
 import { hasSucceeded } from "./behaviour.ts"
 import { type Observed, type ObservedUse, shownIn } from "./observations.ts"
+import type { UsageRecord } from "./usage-record.ts"
+
+const { usage } = thresholds
 
 /** Compares both releases at the suspected endpoints. The uses that raised the suspicion are no evidence for it. */
 export function evidenceOn(
   symptom: UsageSymptom,
-  { rollout, previous }: Verification,
+  { rollout, previous, freshSince = Number.POSITIVE_INFINITY }: Verification,
   observed: readonly Observed[],
+  { trials }: UsageRecord,
 ): UsageEvidence {
   const all = observationsOf(symptom, observed)
   const own = all.filter(({ pool }) => pool === rollout)
@@ -21,13 +26,15 @@ export function evidenceOn(
   const lastAffectedAt = affected.at(-1)?.at ?? 0
   // A dependency that has recovered also lets the previous release succeed, but the release then succeeds too.
   const workedAt = older.find(({ isSimilar }) => !isSimilar)?.at ?? Number.POSITIVE_INFINITY
+  const returned = affected.filter(({ at }) => at > Math.max(workedAt, freshSince)).length
+  const alwaysFails = isFailure(symptom) && rateOf(shownIn(own.filter(({ at }) => at >= symptom.since))) === 1
   const isConfirmedBy = (onPrevious: Proportion): boolean =>
-    affected.filter(({ at }) => at > workedAt).length >= 2 &&
-    rateOf(canary) > 4 * rateOf(onPrevious) &&
-    excessLogE([{ canary, baseline: onPrevious }], responseRules.serverError.margin) >=
-      Math.log(thresholds.usage.confirmation)
+    (alwaysFails && returned >= 1 && onPrevious.k === 0 && onPrevious.n >= usage.previousSuccesses) ||
+    (returned >= 2 && isFarWorse(canary, onPrevious))
   const isShared = baseline.k >= 2 && 2 * rateOf(baseline) >= (canary.n > 0 ? rateOf(canary) : symptom.rate)
   const since = own.filter(({ at }) => at > lastAffectedAt)
+  const endpoints = new Set(symptom.changes.map(({ endpoint }) => endpoint))
+  const counted = sumOf([...endpoints], (endpoint) => trials[rollout]?.[endpoint]?.failed ?? 0)
   return {
     result:
       (affected.length === 0 && own.length > 0) || hasRecovered(symptom, since)
@@ -40,11 +47,18 @@ export function evidenceOn(
     lacksOnlySuccess: isConfirmedBy({ ...baseline, n: baseline.n + 1 }),
     release: canary,
     previous: baseline,
+    affected: Math.max(affected.length, counted),
     lastAffectedAt,
     lastDivertedAt: older.at(-1)?.at ?? 0,
-    hasWorked: own.some(({ at, shown }) => at < symptom.since && shown === undefined),
+    hasWorked:
+      symptom.lastWorkedOn === rollout ||
+      own.some(({ at, shown }) => at < symptom.since && shown === undefined),
   }
 }
+
+const isFarWorse = (canary: Proportion, baseline: Proportion): boolean =>
+  rateOf(canary) > 4 * rateOf(baseline) &&
+  excessLogE([{ canary, baseline }], responseRules.serverError.margin) >= Math.log(usage.confirmation)
 
 /** Oldest first. A use that failed in another way speaks neither for nor against the suspicion. */
 function observationsOf(
@@ -73,5 +87,5 @@ const isAmong = (clients: readonly number[], { client, origin }: ObservedUse): b
 
 /** `since`: the release's uses after the last affected one. A fault that affects few requests needs more of them. */
 const hasRecovered = ({ rate, clients }: UsageSymptom, since: readonly ObservedUse[]): boolean =>
-  since.length * rate >= thresholds.usage.verified ||
+  since.length * rate >= usage.verified ||
   (rate === 1 && clients.every((client) => since.some((one) => isAmong([client], one))))

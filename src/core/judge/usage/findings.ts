@@ -6,8 +6,9 @@ import { thresholds } from "../../model/thresholds.ts"
 import type { Instant } from "../../model/time.ts"
 import type { ClientId, UsageChange, Verification } from "../../model/usage.ts"
 import { namesSignIn } from "../../model/visits.ts"
-import { is, type ResponseRule, responseRules } from "../../responses/rules.ts"
-import { isWrite, sentToSignIn } from "../../responses/use.ts"
+import { successes } from "../../responses/outcomes.ts"
+import { count, is, type ResponseRule, responseRules } from "../../responses/rules.ts"
+import { deadLink, isWrite, sentToSignIn } from "../../responses/use.ts"
 import { excessLogE } from "../unpaired.ts"
 import { hasSucceeded, isRefused } from "./behaviour.ts"
 import { rulesOf } from "./checks.ts"
@@ -32,6 +33,8 @@ export type UsageFinding = {
   readonly clients: readonly ClientId[]
   readonly rate: number
   readonly logEvidence: number
+  /** The signature of a new error that was logged beside it. */
+  readonly error: string | undefined
 }
 
 /** Observations that are tested together. All `parts` have the same rule. */
@@ -39,6 +42,8 @@ type Group = {
   readonly parts: readonly [Observed, ...Observed[]]
   readonly before: Proportion
   readonly observations: readonly ObservedUse[]
+  /** Consecutive failures of a write, which are suspected however few and however close together they are. */
+  readonly isRun?: true
 }
 
 const { evidence, usage } = thresholds
@@ -69,7 +74,8 @@ export function findingsIn(
       observations: one.observations.filter(({ pool, at }) => pool === rollout && at > clearedAt),
     }))
     .filter(({ observations }) => shownIn(observations).k > 0)
-  return [...own.map((one) => groupOf([one])), ...own.flatMap(byProgram), ...acrossEndpoints(own)]
+  const runs = own.flatMap((one) => runOfFailedWrites(one, record, verification) ?? [])
+  return [...own.map((one) => groupOf([one])), ...runs, ...own.flatMap(byProgram), ...acrossEndpoints(own)]
     .flatMap((group) => findingOf(group, record, verification) ?? [])
     .sort((a, b) => b.logEvidence - a.logEvidence)
 }
@@ -85,6 +91,27 @@ const groupOf = (parts: Group["parts"]): Group => ({
   before: { k: sumOf(parts, ({ before }) => before.k), n: sumOf(parts, ({ before }) => before.n) },
   observations: parts.flatMap(({ observations }) => observations),
 })
+
+/** A write that fails more often than this by its record needs the usual evidence. */
+const reliable = 0.05
+
+/** The latest server errors of a reliable write: two if it has never worked on the release, or else three. */
+function runOfFailedWrites(
+  observed: Observed,
+  record: UsageRecord,
+  { rollout }: Verification,
+): Group | undefined {
+  const { endpoint, rule, before, observations: all } = observed
+  if (!isWrite(endpoint) || rule.path !== responseRules.serverError.path || rateOf(before) > reliable)
+    return undefined
+  const observations = all
+    .slice(all.findLastIndex(hasSucceeded) + 1)
+    .filter((use) => use.shown !== undefined && (use.hasPast || wasSignedIn(record, use)))
+  const ownCounts = record.trials[rollout]?.[endpoint]?.behaviour.counts ?? {}
+  const hasWorked = observed.record.pool === rollout || count(ownCounts, successes) > 0
+  const needed = usage.failedWrites + Number(hasWorked)
+  return observations.length >= needed ? { parts: [observed], before, observations, isRun: true } : undefined
+}
 
 /** Each program has its own kind of request, so one may fail among others that succeed. */
 function byProgram(observed: Observed): readonly Group[] {
@@ -115,13 +142,14 @@ function findingOf(group: Group, record: UsageRecord, verification: Verification
   const { parts, before, observations } = group
   const { rule } = parts[0]
   const affected = observations.filter(({ shown }) => shown !== undefined)
-  const occasions = shownIn(occasionsOf(observations))
-  const error = newErrorBeside(affected, record, Math.max(...parts.map((part) => part.record.pool)))
+  const occasions = shownIn(group.isRun ? observations : occasionsOf(observations))
+  const lastGood = Math.min(verification.previous, Math.max(...parts.map((part) => part.record.pool)))
+  const error = newErrorBeside(affected, record, lastGood)
   const logEvidence =
     excessLogE([{ canary: occasions, baseline: before }], rule.margin) +
     (error === undefined ? 0 : Math.log(usage.newError))
-  if (logEvidence < Math.log(evidence.hint) || rateOf(occasions) <= rateOf(before) + rule.margin)
-    return undefined
+  const isHint = logEvidence >= Math.log(evidence.hint) && rateOf(occasions) > rateOf(before) + rule.margin
+  if (!isHint && !group.isRun) return undefined
   const clients = [...new Set(affected.map(({ client }) => client))]
   const state = stateOf(observations)
   const isSlowdown = rule.variant(state) === "slower"
@@ -136,6 +164,7 @@ function findingOf(group: Group, record: UsageRecord, verification: Verification
   const isFailure =
     locksEverybodyOut(group) ||
     refusesItsOwnForms(group, record, verification) ||
+    lacksItsOwnPage(group) ||
     (error !== undefined && rule.path === responseRules.brokenPage.path)
   const endpoints = parts.map(({ endpoint }) => endpoint)
   return {
@@ -146,7 +175,7 @@ function findingOf(group: Group, record: UsageRecord, verification: Verification
       state,
       severity: isFailure ? "failure" : rule.severity,
     })),
-    strength: isSuspected ? "suspected" : "hint",
+    strength: isSuspected || group.isRun ? "suspected" : "hint",
     because:
       `${listOf(endpoints)}: ${outOf(shownIn(observations))} ${rule.describe(state)}, for ` +
       `${countOfNoun(clients.length, "client")} (before the release: ${outOf(before)})` +
@@ -155,6 +184,7 @@ function findingOf(group: Group, record: UsageRecord, verification: Verification
     clients,
     rate: rateOf(occasions),
     logEvidence,
+    error,
   }
 }
 
@@ -186,6 +216,11 @@ const locksEverybodyOut = ({ parts, observations }: Group): boolean =>
   ) && observations.every(({ isBrowser, shown }) => isBrowser && shown !== undefined)
 
 const isRejection = ({ finds }: ResponseRule): boolean => finds === responseRules.rejected.finds
+
+/** A missing page may have been removed on purpose, but not if the release's own pages lead to it and it never works. */
+const lacksItsOwnPage = ({ observations }: Group): boolean =>
+  observations.every(({ shown }) => shown === "status:404") &&
+  observations.filter(({ states }) => states.includes(deadLink)).length >= 2
 
 const isGone = is("status:404", "status:405", "status:410")
 

@@ -1,11 +1,10 @@
-import { sumOf } from "../../model/counts.ts"
 import { countOfNoun, listOf } from "../../model/format-numbers.ts"
 import { thresholds } from "../../model/thresholds.ts"
 import type { Duration, Instant } from "../../model/time.ts"
-import type { ErrorWatch, NewError } from "../../model/usage.ts"
+import { type ErrorWatch, linesIn, type NewError, type Reading } from "../../model/usage.ts"
 import { isAccepted } from "../../responses/accepted.ts"
 import { differInOneWord, errorKindOf } from "./error-kinds.ts"
-import { follows, type Mishap, type Reading, timesPerError, type UsageRecord } from "./usage-record.ts"
+import { follows, type Mishap, timesPerError, type UsageRecord } from "./usage-record.ts"
 
 export type NewErrors = {
   /** Those that have to be announced now. */
@@ -61,7 +60,11 @@ export function newErrorsIn(record: UsageRecord, watch: ErrorWatch, now: Instant
   }
 }
 
-function newKindsIn({ errors, logsReadSince }: UsageRecord, watch: ErrorWatch): readonly Occurrences[] {
+/** The kinds of errors that no earlier release has had, and that are neither accepted nor a client's mistake. */
+export function newKindsIn(
+  { errors, logsReadSince }: UsageRecord,
+  watch: Pick<ErrorWatch, "rollout" | "previous" | "accept" | "announcements">,
+): readonly Occurrences[] {
   // Without the logs of an earlier release, every error would look new.
   if (logsReadSince === undefined || logsReadSince > watch.previous) return []
   const earlier = Object.entries(errors).flatMap(([signature, { firstPool }]) =>
@@ -123,8 +126,6 @@ function urgencyOf(kind: Occurrences, record: UsageRecord, watch: ErrorWatch, no
 }
 
 const followsRequests = ({ process, isCrash }: Occurrences): boolean => process === undefined && !isCrash
-
-const linesIn = (readings: readonly Reading[]): number => sumOf(readings, ({ lines = 1 }) => lines)
 
 const accompanies = (one: Occurrences, other: Occurrences): boolean =>
   one.process === other.process &&

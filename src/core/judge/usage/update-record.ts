@@ -4,7 +4,7 @@ import { mapValues } from "../../model/map-values.ts"
 import type { Counts } from "../../model/signals.ts"
 import { thresholds } from "../../model/thresholds.ts"
 import type { Duration, Instant } from "../../model/time.ts"
-import type { RegionUsage } from "../../model/usage.ts"
+import type { RegionUsage, Verification } from "../../model/usage.ts"
 import { serverErrors, successes } from "../../responses/outcomes.ts"
 import { count } from "../../responses/rules.ts"
 import { isWrite, type ReportedUse, type Use, unnamedEndpoint } from "../../responses/use.ts"
@@ -20,7 +20,7 @@ import {
   type UsageRecord,
 } from "./usage-record.ts"
 
-const limits = { endpoints: 200, usesPerPool: 50, errors: 200, mishaps: 100 }
+const limits = { endpoints: 200, usesPerPool: 50, errors: 200, mishaps: 100, keptReads: 10 }
 
 /** The successful requests that tell a program which uses the application from a scanner. */
 const regularClient = 10
@@ -32,12 +32,12 @@ const spacing: Duration = 10_000
 export function withReportedUse(before: UsageRecord, region: RegionUsage, use: ReportedUse): UsageRecord {
   if (!region.recordsUses) return before
   const { endpoint, pool } = use
-  const record = withMishap(before, use)
+  const record = withKeptRead(withMishap(before, use), use)
   if (endpoint === unnamedEndpoint) return record
   const known = record.endpoints[endpoint]
   if (use.isExplained && !(known && isPublic(endpoint, known))) return record
   const compared = region.verifications.filter(
-    ({ rollout, isOver }) => !isOver && known && isComparedWith(known, rollout),
+    (verification) => known && isEvidenceOn(verification, record, known, use),
   )
   const trials = { ...record.trials }
   for (const { rollout, previous } of compared) {
@@ -47,6 +47,7 @@ export function withReportedUse(before: UsageRecord, region: RegionUsage, use: R
     trials[rollout] = {
       ...trials[rollout],
       [endpoint]: {
+        ...evidence,
         behaviour: pool === rollout ? withUse(behaviour, use) : behaviour,
         uses: withLatest(uses, known, use),
       },
@@ -54,8 +55,21 @@ export function withReportedUse(before: UsageRecord, region: RegionUsage, use: R
   }
   if (pool !== region.serving || compared.some(({ rollout }) => rollout === pool))
     return compared.length > 0 ? { ...record, trials } : record
-  const endpoints = { ...record.endpoints, [endpoint]: { ...withUse(known ?? noBehaviour, use), pool } }
+  const updated = { ...known, ...withUse(known ?? noBehaviour, use), pool }
+  const endpoints = { ...record.endpoints, [endpoint]: updated }
   return { ...record, trials, endpoints: newest(endpoints, limits.endpoints, ({ usedAt }) => usedAt) }
+}
+
+/** A fault may begin hours after the rollout, so a server error opens the comparison of a verified endpoint again. */
+function isEvidenceOn(
+  { rollout, isOver, isWatched }: Verification,
+  { trials }: UsageRecord,
+  known: EndpointRecord,
+  { endpoint, pool, states }: ReportedUse,
+): boolean {
+  if (isOver) return false
+  if (isComparedWith(known, rollout) || trials[rollout]?.[endpoint]) return true
+  return isWatched && pool === rollout && known.isInherited === true && states.some(serverErrors)
 }
 
 export const isComparedWith = (known: EndpointRecord, rollout: RolloutNumber): boolean =>
@@ -74,7 +88,9 @@ function withLatest(
   const { at, pool, client, origin, isBrowser, traits } = reported
   const previous = uses.findLast((one) => one.pool === pool && one.client === client)
   const isCorrection = previous && isRefused(previous) && !isRefused(reported)
-  if (previous && at - previous.at < spacing && !isCorrection) return uses
+  // A person who submits a form again has lost another attempt, however soon that is.
+  const isAttempt = isBrowser && isWrite(reported.endpoint)
+  if (previous && at - previous.at < spacing && !isCorrection && !isAttempt) return uses
   const states = [...reported.states, ...unusualTraits(known, traits)]
   const all: readonly Use[] = [...uses, { at, pool, client, origin, isBrowser, states }]
   const own = all.filter((one) => one.pool === pool)
@@ -83,6 +99,23 @@ function withLatest(
     (a, b) => b.length - a.length,
   )
   return all.filter((one) => one !== busiest[0])
+}
+
+function withKeptRead(record: UsageRecord, { traits: _, keptAs, ...use }: ReportedUse): UsageRecord {
+  if (keptAs === undefined) return record
+  return { ...record, keptReads: [...(record.keptReads ?? []), { ...use, keptAs }].slice(-limits.keptReads) }
+}
+
+/** Adds the failures that the routers have counted by endpoint to the evidence on the release that is judged. */
+export function withCountedFailures(record: UsageRecord, region: RegionUsage, counts: Counts): UsageRecord {
+  const rollout = region.verifications.find(({ isJudged }) => isJudged)?.rollout ?? 0
+  const own = record.trials[rollout]
+  if (!own || !Object.keys(counts).some((endpoint) => own[endpoint])) return record
+  const updated = Object.entries(own).map(([endpoint, evidence]) => [
+    endpoint,
+    { ...evidence, failed: (evidence.failed ?? 0) + (counts[endpoint] ?? 0) },
+  ])
+  return { ...record, trials: { ...record.trials, [rollout]: Object.fromEntries(updated) } }
 }
 
 /** Keeps a request that did not work, so that a logged error can be related to it. */

@@ -1,7 +1,8 @@
 import type { RolloutNumber } from "../../model/ids.ts"
+import type { RepeatResult } from "../../model/repeats.ts"
 import type { Counts } from "../../model/signals.ts"
 import type { Duration, Instant } from "../../model/time.ts"
-import type { ClientId } from "../../model/usage.ts"
+import type { ClientId, Reading } from "../../model/usage.ts"
 import type { Use } from "../../responses/use.ts"
 
 export type TraitRecord = {
@@ -32,14 +33,20 @@ export type Behaviour = {
   readonly usedAt: Instant
 }
 
-/** `pool`: the latest release that contributed. Only later ones are compared with it. */
-export type EndpointRecord = Behaviour & { readonly pool: RolloutNumber }
+export type EndpointRecord = Behaviour & {
+  /** The latest release that contributed. Later ones are compared with it. */
+  readonly pool: RolloutNumber
+  /** That release was compared with an earlier one here, so its predecessor has this endpoint too. */
+  readonly isInherited?: true | undefined
+}
 
 /** The evidence on one endpoint of a release that has not had enough requests there. */
 export type EndpointEvidence = {
   readonly behaviour: Behaviour
   /** Oldest first, on the release and on its predecessor. `states` includes the traits that are unusual. */
   readonly uses: readonly Use[]
+  /** The failures that the routers have counted, of which the uses may be a sample. */
+  readonly failed?: number | undefined
 }
 
 export type LoggedErrorRecord = {
@@ -49,13 +56,6 @@ export type LoggedErrorRecord = {
   /** The background process that had it last; absent for web instances. */
   readonly process?: string | undefined
   readonly isCrash?: true | undefined
-}
-
-/** One reading of a release's logs that contained an error. */
-export type Reading = {
-  readonly at: Instant
-  readonly pool: RolloutNumber
-  readonly lines?: number | undefined
 }
 
 /** A request that failed or was refused, at any endpoint. */
@@ -76,7 +76,12 @@ export type UsageRecord = {
   readonly logsReadSince?: RolloutNumber | undefined
   /** The latest ones, oldest first. */
   readonly mishaps?: readonly Mishap[] | undefined
+  /** The latest failed requests that a router keeps, oldest first. */
+  readonly keptReads?: readonly KeptRead[] | undefined
+  readonly repeated?: RepeatResult | undefined
 }
+
+export type KeptRead = Use & { readonly endpoint: string; readonly keptAs: number }
 
 export const timesPerError = 30
 

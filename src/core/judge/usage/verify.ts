@@ -9,6 +9,7 @@ import {
   type UsageAssessment,
   type UsageSymptom,
   type Verification,
+  type WorkerAssessment,
 } from "../../model/usage.ts"
 import { acceptEntry, isAccepted, isRemoved } from "../../responses/accepted.ts"
 import { responses, successes } from "../../responses/outcomes.ts"
@@ -16,10 +17,12 @@ import { count } from "../../responses/rules.ts"
 import { isWrite, sentToSignIn } from "../../responses/use.ts"
 import { isUsual, merged } from "./behaviour.ts"
 import { evidenceOn } from "./experiment.ts"
+import { failedReadsIn } from "./failed-reads.ts"
 import { findingsIn, observedIn, type UsageFinding } from "./findings.ts"
 import { type NewErrors, newErrorsIn } from "./new-errors.ts"
 import { isComparedWith, withSettings } from "./update-record.ts"
 import type { Behaviour, EndpointEvidence, UsageRecord } from "./usage-record.ts"
+import { workerErrorIn } from "./worker-errors.ts"
 
 /** `message` names only the first few of the `unverified` endpoints. */
 export type Progress = { readonly message: string; readonly unverified: readonly string[] }
@@ -34,6 +37,8 @@ export type Verified = {
   readonly compared: readonly string[]
   /** Undefined unless a live release is watched for errors. */
   readonly errors: NewErrors | undefined
+  /** Undefined unless a worker has logged a new error. */
+  readonly workers: WorkerAssessment | undefined
 }
 
 /** `changed`: an operator has accepted that it behaves differently now. */
@@ -45,7 +50,15 @@ const { usage } = thresholds
 export function verify(before: UsageRecord, region: RegionUsage, now: Instant): Verified {
   const record = withSettings(before, region)
   const errors = region.errorWatch && newErrorsIn(record, region.errorWatch, now)
-  let current: Verified = { record, assessment: undefined, progress: undefined, compared: [], errors }
+  const workers = region.workerWatch && workerErrorIn(record, region.workerWatch)
+  let current: Verified = {
+    record,
+    assessment: undefined,
+    progress: undefined,
+    compared: [],
+    errors,
+    workers,
+  }
   for (const verification of region.verifications)
     current = { ...current, ...verifyOne(current.record, verification, now) }
   const open = Object.entries(current.record.trials).filter(([pool]) =>
@@ -73,7 +86,9 @@ function verifyOne(before: UsageRecord, verification: Verification, now: Instant
     rollout,
     since: suspicion?.since,
     symptom: symptomOf(findings, before, verification, now),
-    evidence: suspicion?.symptom && evidenceOn(suspicion.symptom, verification, observed),
+    evidence: suspicion?.symptom && evidenceOn(suspicion.symptom, verification, observed, before),
+    failedReads: failedReadsIn(before, verification, now),
+    repeated: before.repeated,
   }
   const compared = Object.entries(record.endpoints).flatMap(([endpoint, known]) =>
     isComparedWith(known, rollout) ? endpoint : [],
@@ -119,7 +134,10 @@ function withSettled(
     if (!known || !behaviour || standing === "suspected" || standing === "open") continue
     const uses = count(behaviour.counts, responses)
     if (standing === "doubtful" ? uses < 2 * usage.enough : uses < usage.enough && !isOver) continue
-    endpoints[endpoint] = { ...(standing === "changed" ? behaviour : merged(known, behaviour)), pool }
+    endpoints[endpoint] =
+      standing === "changed"
+        ? { ...behaviour, pool }
+        : { ...merged(known, behaviour), pool, isInherited: true }
     delete trials[endpoint]
   }
   return Object.keys(trials).length === standings.size
@@ -159,6 +177,7 @@ function symptomOf(
     changes: changes.slice(0, maxChanges),
     clients: [...new Set(alike.flatMap(({ clients }) => clients))].slice(-maxClients),
     rate: worst.rate,
+    ...(worst.error !== undefined && { error: worst.error }),
     lastWorkedOn: Math.max(...worst.changes.map(({ endpoint }) => endpoints[endpoint]?.pool ?? 0)),
   }
 }

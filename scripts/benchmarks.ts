@@ -10,6 +10,10 @@ export const benchmarks: Menu = {
   ...folder("replay", "Which bad and harmless releases of our own shops are stopped, on a virtual clock"),
   ...folder("incidents", "The same cases with real processes", "incidents"),
   "few-users": { about: "The same question with 3 to 50 users", run: ["bench/replay/few-users/main.ts"] },
+  shapes: {
+    about: "Rollbacks and false alarms for each shape of application",
+    run: ["bench/replay/shapes/main.ts"],
+  },
   ...folder("false-alarms", "How often two identical releases differ, on recorded requests"),
   ...folder("watch", "How often the watch suspects a good release, on recorded series"),
   ...folder("judge", "The judge on recorded noise, beside Kayenta, Flagger and Argo Rollouts"),

@@ -94,7 +94,7 @@ export function summaryOfGood(rows: readonly GoodRow[]): string {
   ])
 }
 
-function tableOf(lines: readonly (readonly Cell[])[]): string {
+export function tableOf(lines: readonly (readonly Cell[])[]): string {
   const widthOf = (column: number): number =>
     Math.max(...lines.map((line) => String(line[column] ?? "").length))
   const pad = (cell: Cell, column: number): string =>

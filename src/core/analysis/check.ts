@@ -6,9 +6,11 @@ import type { Instant } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Verdict } from "../model/verdict.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
+import { suspendsAnalysis } from "../rollout/open-fault.ts"
 import { withoutOverruled, withoutOverruledHarm } from "../rollout/overruled.ts"
 import type { AnalysisFact } from "../state/input.ts"
 import {
+  isHeldForHarm,
   isHeldForOutage,
   type Rollout,
   regionPolicy,
@@ -53,7 +55,8 @@ export function checkOf(draft: Draft, result: AnalysisFact): Check | undefined {
   const phase = rollout && underway(rollout.phase)
   if (!rollout || !phase || stageOf(phase) !== result.stage || lacksTraffic(draft.state, rollout))
     return undefined
-  if (isHeldForOutage(rollout)) return undefined
+  if (isHeldForOutage(rollout) || (isHeldForHarm(rollout) && suspendsAnalysis(draft, rollout)))
+    return undefined
   // The comparison may have begun anew while this result was being measured.
   if ((result.comparedSince ?? Infinity) < (rollout.comparedSince ?? 0)) return undefined
   const window = windowOf(rollout, phase, result)

@@ -9,7 +9,7 @@ import { type Assessment, isRate, type Symptom } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
 import { startProvisioning } from "../rollout/advance.ts"
 import { halt, holdRollout } from "../rollout/hold.ts"
-import { hasOpenFault } from "../rollout/open-fault.ts"
+import { hasOpenFault, suspendsAnalysis } from "../rollout/open-fault.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { stop } from "../rollout/stop.ts"
 import { type Hold, isHeldForHarm, type Rollout, type Underway, underway } from "../state/rollout.ts"
@@ -190,9 +190,10 @@ export function followFault(draft: Draft, rollout: Rollout): void {
   if (!underway(phase) || (suspicion && suspicion.symptom.kind !== "usage" && isRate(suspicion.symptom)))
     return
   if (suspicion?.step === "swap") return hold(draft, rollout, suspicion.symptom.because, "zero")
-  const isOpen = hasOpenFault(draft, rollout)
-  if (phase.name !== "holding" && suspicion?.step === "reported" && isOpen)
-    return hold(draft, rollout, suspicion.because, "frozen")
+  const isSuspended = suspendsAnalysis(draft, rollout)
+  const isOpen = isSuspended || hasOpenFault(draft, rollout)
+  if (suspicion && phase.name !== "holding" && isOpen && (isSuspended || suspicion.step === "reported"))
+    return hold(draft, rollout, suspicion.symptom.because, "frozen")
   if ((isLeaving(rollout) || !isOpen) && !draft.limits.killed && !blockerOf(draft, "advance", rollout))
     endHold(draft, rollout, isOpen ? "the release returns for its experiment" : "no fault is open any more")
 }

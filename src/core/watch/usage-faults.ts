@@ -198,7 +198,8 @@ const findingOf = (symptom: UsageSymptom, { release, previous, affected }: Usage
 
 /** The previous release fails too. That shows an external cause only if nothing else has changed for both. */
 function excuse(draft: Draft, rollout: Rollout, symptom: UsageSymptom, evidence: UsageEvidence): void {
-  if (rollout.phase.name !== "succeeded")
+  // A rollout with a baseline continues, because its analysis sees that both sides fail.
+  if (rollout.phase.name !== "succeeded" && !servesInTurn(draft.state, rollout))
     return endSuspicion(draft, rollout, "the previous release is affected too")
   const shared = `${symptom.because}. The previous release is affected too (${outOf(evidence.previous)} requests)`
   const lastGood = draft.rollout(symptom.lastWorkedOn)

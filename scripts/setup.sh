@@ -12,7 +12,7 @@
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for the suite analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of the suite apps, Chromium and Podman
-#   scripts/setup.sh migrations  also Django, Rails, Knex and PostgreSQL, for the suite migrations
+#   scripts/setup.sh migrations  also Django, Rails, Knex, TypeORM and PostgreSQL, for the suite migrations
 #   scripts/setup.sh restores  also several versions of PostgreSQL, PostGIS, pgvector and PgBouncer, for the suite restores
 #   scripts/setup.sh aws      also moto, an emulator of AWS, and systemd, for the suite aws
 #   scripts/setup.sh browsers  also Chromium and nginx, for the suite frontends
@@ -186,9 +186,9 @@ fi
 [ "$what" != apps ] && [ "$what" != migrations ] ||
   fetch_program "${IMMUNITY_DJANGO:-$cache/django}" django-admin \
     python=3.12 django=5.2 gunicorn psycopg whitenoise dj-database-url
-[ "$what" != migrations ] || [ -d "${IMMUNITY_KNEX:-$cache/knex}/node_modules/knex" ] ||
+[ "$what" != migrations ] || [ -d "${IMMUNITY_KNEX:-$cache/knex}/node_modules/typeorm" ] ||
   npm install --prefix "${IMMUNITY_KNEX:-$cache/knex}" --ignore-scripts --no-audit --no-fund --loglevel=error \
-    knex@3.3.0 pg@8.23.1 better-sqlite3@13.2.0 >&2
+    knex@3.3.0 typeorm@1.1.4 pg@8.23.1 better-sqlite3@13.2.0 >&2
 # The packages with compiled code must match Debian's Python, which runs the application.
 [ "$what" != apps ] ||
   fetch_program "${IMMUNITY_FASTAPI:-$cache/fastapi}" uvicorn \

@@ -23,7 +23,12 @@ export const suites: Menu = {
   ...folder("guide", "Every command and output of the tutorial", "browsers"),
   ...folder("first-server", "Your first server and first week, on an empty Debian", "tests", "debian"),
   ...folder("apps", "Ordinary applications, from init to a rollback", "apps"),
-  ...folder("migrations", "Harmful migrations in Django, Rails and Knex, on both databases", "migrations"),
+  ...folder(
+    "migrations",
+    "Migrations in Django, Rails, Knex and TypeORM, on both databases",
+    "tests",
+    "migrations",
+  ),
   ...folder("restores", "Snapshots and restores on the oldest and the newest PostgreSQL", "restores"),
   ...folder("frontends", "Vite, Next.js and cached sites in Chromium, through their releases", "browsers"),
   ...folder("cold-start", "Tomcat, and a service that needs 200 requests to warm up", "jvm"),

@@ -84,8 +84,8 @@ export const coreMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/rollout/hold.ts", {
     "what cannot be undone is taken back": [
-      "rollout.hadTraffic && isIrreversible(draft.state, rollout)",
-      "false && rollout.hadTraffic",
+      "isIrreversible(draft.state, rollout) ||",
+      "false ||",
       { needs: ['"nature":"errors","irreversible":true'] },
     ],
     "a halt keeps the traffic": [

@@ -47,6 +47,7 @@ import type { Application, Region } from "./state/application.ts"
 import type { Recorded } from "./state/events.ts"
 import { runningIn } from "./state/places.ts"
 import { type Rollout, regionPolicy, terminal } from "./state/rollout.ts"
+import { startHazardOf } from "./state/unsafe-start.ts"
 
 /** The state after an event. Total: it never refuses and decides nothing. */
 export const evolve = (app: Application, recorded: Recorded): Application =>
@@ -570,6 +571,8 @@ function succeeded(app: Application, number: RolloutNumber): Application {
   if (!rollout) return app
   const keepsNone =
     rollout.purpose === "restore" || rollout.strategy === "recreate" || rollout.pause?.purpose === "cutover"
+  // A release that cannot be started again is the only way back.
+  const keep = Math.max(rollout.policy.run.keep, startHazardOf(app, app.rollouts[rollout.from ?? 0]) ? 1 : 0)
   return inRegion(app, rollout.region, (region) => ({
     ...withoutDisplaced(region),
     stable: number,
@@ -577,7 +580,7 @@ function succeeded(app: Application, number: RolloutNumber): Application {
     policy: regionPolicy(rollout),
     kept: [region.stable, ...region.kept]
       .filter((pool): pool is RolloutNumber => pool !== undefined && pool !== number)
-      .slice(0, keepsNone ? 0 : rollout.policy.run.keep),
+      .slice(0, keepsNone ? 0 : keep),
   }))
 }
 

@@ -1,19 +1,18 @@
+import { hash } from "node:crypto"
 import {
   closeSync,
   constants,
   type Dirent,
   existsSync,
   lstatSync,
-  mkdirSync,
   openSync,
   readdirSync,
-  readFileSync,
   readlinkSync,
   readSync,
   realpathSync,
-  writeFileSync,
 } from "node:fs"
-import { dirname, join } from "node:path"
+import { mkdir, rm, writeFile } from "node:fs/promises"
+import { join } from "node:path"
 import { yielder } from "../lib/file-trees.ts"
 import { hasSqliteHeader, sqliteHeaderBytes } from "../lib/sqlite-header.ts"
 
@@ -24,10 +23,8 @@ export type DataFile = {
   readonly kind: "folder" | "sqlite" | "other"
   readonly bytes: number
   readonly modifiedAt: number
+  readonly readAt: number
 }
-
-const maxEntries = 20_000
-const [maxCopiedFiles, maxCopiedBytes] = [500, 256 * 1024]
 
 /** The name of a snapshot that was restored beside a file. */
 export const restoredName = (name: string, snapshot: string): string => `${name}.restored-${snapshot}`
@@ -68,7 +65,7 @@ export const dataFoldersIn = (home: string): readonly string[] =>
   folderNamesIn(home).flatMap((name) => (existsSync(join(home, name)) ? realPathIn(home, name) : []))
 
 /** The content of a region's data folders, the upper levels first. It follows no link inside them. */
-export async function listDataFiles(home: string): Promise<readonly DataFile[]> {
+export async function listDataFiles(home: string, maxEntries = 20_000): Promise<readonly DataFile[]> {
   const pause = yielder()
   const files = folderNamesIn(home).flatMap((name) => describeFile(name, realPathIn(home, name)) ?? [])
   for (const { name, path, kind } of files) {
@@ -95,7 +92,7 @@ function entriesOf(folder: string): readonly Dirent[] {
 export function describeFile(name: string, path: string): DataFile | undefined {
   try {
     const found = lstatSync(path)
-    const about = { name, path, bytes: found.size, modifiedAt: found.mtimeMs }
+    const about = { name, path, bytes: found.size, modifiedAt: found.mtimeMs, readAt: found.atimeMs }
     if (!found.isFile()) return found.isDirectory() ? { ...about, kind: "folder" } : undefined
     const header = Buffer.alloc(sqliteHeaderBytes)
     if (found.size % 512 === 0) reading(path, (descriptor) => readSync(descriptor, header))
@@ -105,35 +102,25 @@ export function describeFile(name: string, path: string): DataFile | undefined {
   }
 }
 
-/** Copies the folders and the small files, such as keys and settings, which a command may need in order to start. */
-export async function copySmallFiles(files: readonly DataFile[], to: string): Promise<void> {
-  const pause = yielder()
-  const small = files.filter(
-    ({ kind, bytes }) => kind === "folder" || (kind === "other" && bytes <= maxCopiedBytes),
-  )
-  for (const { name, path, kind } of small.slice(0, maxCopiedFiles)) {
-    mkdirSync(kind === "folder" ? join(to, name) : dirname(join(to, name)), { recursive: true })
-    try {
-      if (kind === "other")
-        writeFileSync(
-          join(to, name),
-          reading(path, (descriptor) => readFileSync(descriptor)),
-        )
-    } catch {
-      // The application has removed or replaced it meanwhile.
-    }
-    await pause()
-  }
-}
+/** A private part of a throwaway folder, which outlasts its environments. It keeps what equal copies are made from. */
+export const originalsIn = (dir: string, name: string): string => join(dir, "originals", hash("sha1", name))
 
-/** Whether a file other than the given databases was created, changed or removed. */
-export function hasOtherChanges(before: readonly DataFile[], after: readonly DataFile[]): boolean {
-  const databases = new Set(before.flatMap(({ kind, name }) => (kind === "sqlite" ? name : [])))
-  const stateOf = (files: readonly DataFile[]): string =>
-    files
-      .filter(({ kind, name }) => kind !== "folder" && !databases.has(name))
-      .map(({ name, bytes, modifiedAt }) => `${name} ${bytes} ${modifiedAt}`)
-      .sort()
-      .join("\n")
-  return stateOf(before) !== stateOf(after)
+/**
+ * The file from which a database's copies of one extent are made. `save` writes it if this is the first of them, and
+ * the file of another extent is removed then, to free the disk.
+ */
+export async function originalOf(
+  dir: string,
+  database: string,
+  extent: string,
+  save: (file: string) => Promise<unknown>,
+): Promise<string> {
+  const folder = originalsIn(dir, `database ${database}`)
+  const file = join(folder, extent)
+  if (existsSync(`${file}.complete`)) return file
+  await rm(folder, { recursive: true, force: true })
+  await mkdir(folder, { recursive: true, mode: 0o700 })
+  await save(file)
+  await writeFile(`${file}.complete`, "")
+  return file
 }

@@ -20,10 +20,28 @@ export function unsealed<T extends Pick<InstanceSpec, "configuration">>(
 
 export function unsealedJob(sealer: Sealer, app: string, job: JobSpec): JobSpec {
   if (job.kind === "explore" || job.kind === "verify-backup" || job.kind === "move-region") return job
+  if (job.kind === "migration-trial") {
+    const { instance, control, previous } = job
+    return {
+      ...job,
+      instance: unsealed(sealer, app, instance),
+      control: unsealedIfPossible(sealer, app, control),
+      previous: unsealedIfPossible(sealer, app, previous),
+    }
+  }
   if (isDataJob(job)) return { ...job, instance: unsealed(sealer, app, job.instance) }
   if (job.kind !== "task") return unsealed(sealer, app, job)
   const secrets = secretKeys(job.instance.configuration?.values ?? {})
   return { ...job, instance: unsealed(sealer, app, job.instance), secrets }
+}
+
+/** An older release's secret may be unreadable, which must not delay the release that replaces it. */
+function unsealedIfPossible(sealer: Sealer, app: string, spec?: InstanceSpec): InstanceSpec | undefined {
+  try {
+    return spec && unsealed(sealer, app, spec)
+  } catch {
+    return undefined
+  }
 }
 
 /** Replaces a route's password with its hash. One that cannot be read admits nobody, and delays no other change. */

@@ -301,6 +301,8 @@ const Job = Type.Union([
     maxSize: whole,
     maxLock: duration,
     reference: Type.Optional(Type.Object({ digest, run: Run }, only)),
+    control: Type.Optional(dataJob.instance),
+    previous: Type.Optional(dataJob.instance),
     replay: Type.Optional(Type.Object(exploration, only)),
     earlierBridges: Type.Optional(Bridges),
   }),

@@ -9,15 +9,22 @@ type Product = {
   /** The keys of immunity.yaml besides its one region. */
   readonly keys: string
   readonly region: string
+  /** The settings in `run`, besides a short `drain`. */
+  readonly run?: string
   readonly files: Readonly<Record<string, string>>
+  /** Copies libraries into the repository. */
+  readonly vendor?: ((repository: string) => void) | undefined
   /** Configuration, as KEY=VALUE. */
   readonly values?: readonly string[]
 }
 
 /** Deploys a product on a new server. After its removal at the end of the test, nothing of its groups may be left in the engine. */
-export async function openSite(engine: RealEngine, { keys, region, files, values }: Product) {
+export async function openSite(
+  engine: RealEngine,
+  { keys, region, run = "", files, vendor, values }: Product,
+) {
   const pipeline = (port?: number) =>
-    `version: 1\napp: papi\n${keys}\nrun: { drain: 2s }\nregions:\n  - { name: production, listen: ${port}, ${region} }\n`
+    `version: 1\napp: papi\n${keys}\nrun: { drain: 2s, ${run} }\nregions:\n  - { name: production, listen: ${port}, ${region} }\n`
   const cluster = await Cluster.open(1, ([port]) => pipeline(port), {
     args: ["--engine", engine.socket],
     app: mkdtempSync(`${engine.folder()}/empty-`),
@@ -32,6 +39,7 @@ export async function openSite(engine: RealEngine, { keys, region, files, values
       3 * slowMinute,
     )
   }, 6 * slowMinute)
+  vendor?.(cluster.repository)
   cluster.serve()
   if (values) {
     cluster.commit("Begin [skip deploy]", "none", { "immunity.yaml": "" })

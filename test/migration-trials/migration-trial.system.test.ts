@@ -268,7 +268,10 @@ it("gives the command the small files beside its database, and reports that it c
   const summary = await server.trial("", {
     instance: await server.instance("", "grep 1 data/key && echo 22 > data/key"),
   })
-  expect(summary).toMatchObject({ compatibility: "unknown", gaps: [expect.stringContaining("other files")] })
+  expect(summary).toMatchObject({
+    compatibility: "unknown",
+    gaps: [expect.stringContaining("1 other file in data")],
+  })
   expect(readFileSync(join(server.file, "../key"), "utf8")).toBe("1")
 })
 

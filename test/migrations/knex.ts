@@ -3,7 +3,7 @@ import { join, relative } from "node:path"
 import { fetchedPrograms } from "../support/fetched.ts"
 import type { Change, Framework } from "./framework.ts"
 
-const modules = join(fetchedPrograms("knex", "IMMUNITY_KNEX"), "../node_modules")
+export const modules = join(fetchedPrograms("knex", "IMMUNITY_KNEX"), "../node_modules")
 
 const alter = (table: string, call: string): string => `knex.schema.alterTable("${table}", (t) => t.${call})`
 

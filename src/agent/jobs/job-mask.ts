@@ -6,7 +6,7 @@ import { decodings, passwordsIn, SecretMask } from "../logs/secret-mask.ts"
 /** The fields, with all that they contain, that code looks up or compares. Every other text is prose. */
 const identifiers: ReadonlySet<string> = new Set([
   ...["kind", "id", "digest", "node", "rule", "entry", "compatibility", "signIn", "lacks"],
-  ...["snapshots", "databases", "taken", "restored", "untouched", "bridges"],
+  ...["snapshots", "databases", "taken", "restored", "untouched", "bridges", "unsafeStart"],
 ])
 
 /** Masking these would garble commands and messages, and the gaps would reveal them anyway. */

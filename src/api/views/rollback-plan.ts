@@ -19,6 +19,7 @@ import {
   namedTarget,
   previousIn,
 } from "../../core/releases/rollback-target.ts"
+import { whyUnsafeToStart } from "../../core/releases/unsafe-start.ts"
 import type { Application, Region, Release } from "../../core/state/application.ts"
 import type { Event } from "../../core/state/events.ts"
 import type { Command } from "../../core/state/input.ts"
@@ -99,6 +100,7 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
             `CAREFUL: ${name} returns to another database, which lacks the writes since the switch`,
         ),
       ...incompatibilities(app, regions, target),
+      ...regions.flatMap((region) => unsafeStart(app, region, target)),
       ...(replaced.some(({ irreversible, id }) => irreversible && id !== target?.id)
         ? ["CAREFUL: a change that is marked as irreversible stays in the data"]
         : []),
@@ -159,6 +161,16 @@ function incompatibilities(
       ? `CAREFUL: the migration of ${shortCommit(release)} breaks older releases; to return with the data, see immunity snapshot list ${app.app}`
       : []
   })
+}
+
+/** The warning for a target that is no longer running, and that a trial found unsafe to start. */
+function unsafeStart(app: Application, region: Region, target: Release | undefined): readonly string[] {
+  const pool = Object.values(app.rollouts).findLast(
+    (one) => one.region === region.name && one.release === target?.id && one.phase.name === "succeeded",
+  )
+  const isRunning = Object.values(region.instances).some((one) => one.pool === pool?.number && !one.retired)
+  const unsafe = isRunning ? undefined : whyUnsafeToStart(app, pool)
+  return unsafe === undefined ? [] : [`CAREFUL: ${unsafe}`]
 }
 
 type Destination = { readonly region: string; readonly release: Release }

@@ -1,6 +1,7 @@
 import type { Draft } from "../evolve/draft.ts"
 import { formatDuration } from "../model/durations.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import { withholdsStart } from "../releases/unsafe-start.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
 import { originalOf, stableIn, webInstances } from "../state/places.ts"
 import { isSingleton, sizeOf, web } from "../state/process-types.ts"
@@ -31,7 +32,9 @@ export function replaceHungInstances(draft: Draft, region: Region): void {
   if (draft.limits.killed || draft.limits.nothingNew) return
   const hung = observed.find((instance) => {
     const dueAt = replacementDueAt(draft.state, region, instance, draft.unresponsive.has(instance.id))
-    return dueAt !== undefined && dueAt <= draft.at
+    const pool = draft.rollout(instance.pool)
+    const isDue = dueAt !== undefined && dueAt <= draft.at
+    return isDue && pool && !withholdsStart(draft.state, region, pool, web, draft.at)
   })
   const rollout = hung && draft.rollout(hung.pool)
   if (!rollout) return

@@ -1,6 +1,7 @@
 import type { Draft } from "../evolve/draft.ts"
 import type { InstanceId } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
+import { withholdsStart } from "../releases/unsafe-start.ts"
 import type { Group, Instance, Region } from "../state/application.ts"
 import { describeReplacement, isReplacingData, isStopped } from "../state/data-jobs.ts"
 import { isPausing } from "../state/pause.ts"
@@ -141,7 +142,8 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
     (replacing && draft.at < newest + replacementPause) ||
     isBackingOff(rollout, type, draft.at) ||
     draft.at < (keptPoolRestartsAt(draft.state, region, rollout) ?? 0) ||
-    awaitsKeptPool(draft.state, region, rollout)
+    awaitsKeptPool(draft.state, region, rollout) ||
+    (good.length < wanted && withholdsStart(draft.state, region, rollout, type, draft.at))
   const missing = Math.min(
     wanted - good.length,
     startsAllowed(rollout, type, live),

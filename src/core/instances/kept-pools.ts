@@ -1,9 +1,10 @@
 import type { Draft } from "../evolve/draft.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
+import { wayBackFor, whyUnsafeToStart } from "../releases/unsafe-start.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
 import { crashesOf } from "../state/crashes.ts"
-import { activeIn, stableIn } from "../state/places.ts"
+import { activeIn, stableIn, webInstances } from "../state/places.ts"
 import { isSingleton, web } from "../state/process-types.ts"
 import { cannotStart } from "../state/restarts.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -16,9 +17,11 @@ import { isLeaving } from "./traffic.ts"
 /** When `run.keepFor` ends for the region's previous pools, which also hold back contract steps; undefined: never. */
 export function keptUntil(app: Application, region: Region): Instant | undefined {
   const { endedAt, policy } = stableIn(app, region) ?? {}
-  return region.kept.length > 0 && endedAt !== undefined && policy?.keepFor !== undefined
-    ? endedAt + Math.max(policy.keepFor, policy.migrations?.window ?? 0)
-    : undefined
+  if (region.kept.length === 0 || endedAt === undefined || !policy) return undefined
+  const isOnlyWayBack = whyUnsafeToStart(app, app.rollouts[region.kept[0] ?? 0]) !== undefined
+  const keepFor = isOnlyWayBack && policy.run.keep === 0 ? 0 : policy.keepFor
+  if (keepFor === undefined) return undefined
+  return endedAt + Math.max(keepFor, policy.migrations?.window ?? 0, isOnlyWayBack ? wayBackFor : 0)
 }
 
 const sharedFailureDelay: Duration = 5 * 60_000
@@ -35,6 +38,15 @@ export function keptPoolRestartsAt(app: Application, region: Region, rollout: Ro
 }
 
 export function expireKeptPools(draft: Draft, region: Region): void {
+  for (const pool of region.kept) {
+    const isEmpty = webInstances(region).every((one) => one.pool !== pool || one.retired)
+    const unsafe = isEmpty ? whyUnsafeToStart(draft.state, draft.rollout(pool)) : undefined
+    if (unsafe !== undefined)
+      return draft.conclude(
+        { type: "pools-released", region: region.name, only: pool },
+        `its last instance has ended, and is not replaced, because ${unsafe}`,
+      )
+  }
   const stable = stableIn(draft.state, region)
   if (!stable || region.kept.length === 0 || isExperimenting(stable) || stable.repeat) return
   if (stable.hasRestartedPrevious)
@@ -58,7 +70,8 @@ export function whyPreviousCannotStart(draft: Draft, rollout: Rollout): string |
   if (!region || !previous || !isReplaced) return "the previous release is not running"
   if (!release || artifactGone(state, release)) return "the previous release is no longer retained"
   if (state.quarantine[release.id]) return "the previous release is quarantined"
-  if (runsAlone(state, rollout)) return undefined
+  const unsafe = whyUnsafeToStart(state, previous)
+  if (unsafe !== undefined || runsAlone(state, rollout)) return unsafe
   const shortage = limits.capacity && shortageFor(state, limits.capacity, region, previous)
   return shortage && "there is no capacity to start the previous release"
 }

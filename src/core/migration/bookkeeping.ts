@@ -1,4 +1,4 @@
-import type { Schema, TableChange } from "./observation.ts"
+import type { DatabaseChange, Schema, TableChange } from "./observation.ts"
 
 /** Tools add a row to these for each migration, or in Django's case for each model. */
 const histories: ReadonlySet<string> = new Set([
@@ -29,3 +29,10 @@ export const isBookkeeping = ({ name, rows, rowsAfter, altered }: TableChange): 
 /** Django and Prisma reorder the columns when they rebuild a SQLite table, and name them in every statement. */
 export const ignoresColumnOrder = ({ tables }: Schema): boolean =>
   tables.some(({ name }) => name === "django_migrations" || name === "_prisma_migrations")
+
+/** Whether a command has changed a definition, or a migration tool's record of its work. */
+export const hasMigrated = ({ before, after, tables }: DatabaseChange): boolean =>
+  before.digest !== after.digest ||
+  tables.some(
+    ({ name, rows, rowsAfter, altered }) => isToolTable(name) && (rows !== rowsAfter || altered > 0),
+  )

@@ -3,6 +3,7 @@ import {
   byName,
   columnNamed,
   type DatabaseChange,
+  isCounter,
   type Observed,
   objectsNotIn,
   type SchemaObject,
@@ -17,17 +18,14 @@ const inertKinds: readonly string[] = ["index", "view", "function", "type", "seq
 /** These may change in any way. */
 const freeKinds: readonly string[] = ["comments", "version"]
 
-/** These are listed only while they differ from their initial state. */
-const counterKinds: readonly string[] = ["position", "row counter"]
-
 /** The changes of everything but columns and rows. Each is a doubt, unless a rule here shows it to be safe. */
 export function effectsOnObjects({ before, after, tables }: DatabaseChange): readonly Observed[] {
   const [oldTables, newTables, counts] = [byName(before.tables), byName(after.tables), byName(tables)]
   // The objects of a new table cannot affect the previous release, and a dropped table has a finding.
-  const matters = ({ kind, table }: SchemaObject): boolean =>
-    !freeKinds.includes(kind) &&
-    (table === undefined || oldTables.has(table) === newTables.has(table)) &&
-    !(counterKinds.includes(kind) && isToolTable(table ?? ""))
+  const matters = (object: SchemaObject): boolean =>
+    !freeKinds.includes(object.kind) &&
+    (object.table === undefined || oldTables.has(object.table) === newTables.has(object.table)) &&
+    !(isCounter(object) && isToolTable(object.table ?? ""))
   // SQLite's rebuild of a table resets its row counter, and no key that is in use is given out again.
   const removed = objectsNotIn(before.objects, after.objects).filter(
     (one) => matters(one) && one.kind !== "row counter",
@@ -38,7 +36,7 @@ export function effectsOnObjects({ before, after, tables }: DatabaseChange): rea
     ...added.map((object): Observed => {
       const [title, table] = [titleOf(object), object.table ?? ""]
       const old = predecessors.get(title)
-      if (counterKinds.includes(object.kind)) return { doubt: `changes ${title}` }
+      if (isCounter(object)) return { doubt: `changes ${title}` }
       if (old)
         return old.every((one) => isWider(object, one))
           ? { change: `widens ${title}` }

@@ -50,7 +50,12 @@ export type SchemaObject = {
   readonly condition?: string | undefined
   /** Of a sequence: the type of its values. */
   readonly type?: string | undefined
+  /** Of a counter: its value. */
+  readonly position?: number | undefined
 }
+
+/** Counters are listed only while they differ from their initial state. */
+export const isCounter = ({ kind }: SchemaObject): boolean => kind === "position" || kind === "row counter"
 
 /** The complete state of a database, except for the rows of its tables. */
 export type Schema = {
@@ -92,6 +97,21 @@ export type TableChange = {
   readonly unfilled: readonly string[]
   /** The conditions of the check constraints on new columns that such an insert satisfies. */
   readonly satisfied: readonly string[]
+  /**
+   * A hash for each effect on an old row, which is equal in two runs if the row, the column and the kind of effect are.
+   * Absent if the table is new or dropped, or if too many rows were altered.
+   */
+  readonly marks?: readonly string[] | undefined
+}
+
+/** The effect of a command on a file that is no database. `uncopied`: it has used a file whose content was not copied. */
+export type FileChange = {
+  readonly name: string
+  readonly kind: "created" | "appended" | "rewritten" | "removed" | "uncopied"
+  /** A hash of what it holds now. */
+  readonly content?: string | undefined
+  /** Of a rewritten file, unless it is too large: a hash of each piece that is gone, and the number of new pieces. */
+  readonly edit?: { readonly lost: readonly string[]; readonly added: number } | undefined
 }
 
 /** The effect of a command on the copy of one database. It holds definitions and counts, and no value of a row. */

@@ -7,6 +7,7 @@ import type {
   MigrationFinding,
   MigrationSummary,
   MigrationTrialResult,
+  UnsafeStart,
 } from "../model/migration-trial.ts"
 import type { Duration } from "../model/time.ts"
 import { requiredColumns } from "./bridges.ts"
@@ -23,6 +24,9 @@ export type TrialEvidence = {
   readonly hasFinished: boolean
   /** Stores and parts of the command that the run did not cover. */
   readonly gaps: readonly string[]
+  /** The same, where the control has the same gap. These raise no doubt about the previous release. */
+  readonly routineGaps?: readonly string[] | undefined
+  readonly unsafeStart?: UnsafeStart | undefined
   /** The exploration of the previous release on the migrated schema, or why it broke off. */
   readonly replay?: ExplorationSummary | { readonly failure: string } | undefined
   /** How long the command ran. */
@@ -36,7 +40,7 @@ export type TrialEvidence = {
 const [maxFindingsOfRule, maxChanges] = [10, 20]
 
 export function summarizeTrial(evidence: TrialEvidence, maxLock: Duration): MigrationSummary {
-  const { databases, locks, failure, replay, duration, bridges = [] } = evidence
+  const { databases, locks, failure, replay, duration, unsafeStart, bridges = [] } = evidence
   const effects = databases.flatMap((database) => withEdits(database, evidence.notBridged))
   const findings = [
     ...(failure === undefined
@@ -54,9 +58,12 @@ export function summarizeTrial(evidence: TrialEvidence, maxLock: Duration): Migr
   ]
   const doubts = effects.flatMap((effect) => ("doubt" in effect ? effect.doubt : []))
   const changes = effects.flatMap((effect) => ("change" in effect ? effect.change : []))
+  const unreplayed =
+    replay && "failure" in replay ? [`the previous release was not replayed: ${replay.failure}`] : []
   const gaps = [
     ...evidence.gaps,
-    ...(replay && "failure" in replay ? [`the previous release was not replayed: ${replay.failure}`] : []),
+    // A replay starts the previous release, so its failure says nothing about instances that are already running.
+    ...(unsafeStart ? [] : unreplayed),
     ...(replay && "findings" in replay && replay.cutShort?.by === "time"
       ? ["the replay of the previous release ran out of time"]
       : []),
@@ -69,10 +76,11 @@ export function summarizeTrial(evidence: TrialEvidence, maxLock: Duration): Migr
     findings: bounded(findings),
     compatibility: isBroken ? "incompatible" : isCertain ? whenCertain : "unknown",
     changes: [...new Set([...doubts, ...changes])].slice(0, maxChanges),
-    gaps,
+    gaps: [...gaps, ...(unsafeStart ? unreplayed : []), ...(evidence.routineGaps ?? [])],
     untouched: evidence.hasFinished ? untouched : [],
     ...(duration !== undefined && { duration }),
     ...(bridges.length > 0 && { bridges }),
+    ...(unsafeStart && { unsafeStart }),
   }
 }
 
@@ -112,15 +120,22 @@ const compatibilityClauses: Readonly<Record<Compatibility, string>> = {
   unknown: "the previous release is not known to be compatible",
 }
 
+/** Continues a sentence about the previous release. */
+export const describeUnsafeStart = (kind: UnsafeStart): string =>
+  kind === "fails" ? "failed to start on a copy of the data" : "would change the schema if it started"
+
 /** A trial's result as a clause, such as "tried on a copy: adds orders.total; the previous release is compatible". */
 export function describeTrial(result: MigrationTrialResult): string {
   if (result.kind === "skipped") return `not tried, because ${result.because}`
-  const { findings, changes, compatibility, bridges = [] } = result
+  const { findings, changes, compatibility, unsafeStart, bridges = [] } = result
   const parts = [
     ...(findings.length > 0 ? [countOfNoun(findings.length, "finding")] : []),
     ...(changes.length > 0 ? [listOf(changes)] : []),
     ...(bridges.length > 0 ? [`bridged with ${bridges.map(statementOf).join(" and ")}`] : []),
     compatibilityClauses[compatibility],
+    ...(unsafeStart
+      ? [`it ${describeUnsafeStart(unsafeStart)} after the migration, so Immunity will not start it again`]
+      : []),
   ]
   return `tried on a copy: ${parts.join("; ")}`
 }

@@ -33,6 +33,9 @@ export type MigrationFinding = {
 /** Whether the previous release works with the migrated data. */
 export type Compatibility = "unchanged" | "compatible" | "incompatible" | "unknown"
 
+/** The harm that the previous release does when it is started on the migrated data. */
+export type UnsafeStart = "fails" | "changes-schema"
+
 export type MigrationSummary = {
   readonly findings: readonly MigrationFinding[]
   readonly compatibility: Compatibility
@@ -48,6 +51,8 @@ export type MigrationSummary = {
   readonly duration?: Duration | undefined
   /** The findings and the compatibility hold only if the real migration gets these too. */
   readonly bridges?: readonly Bridge[] | undefined
+  /** The compatibility then holds only for instances of the previous release that are already running. */
+  readonly unsafeStart?: UnsafeStart | undefined
 }
 
 /** `name`: the path of a file among the data folders, or the name of a database. It is unique in its region. */

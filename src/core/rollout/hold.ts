@@ -3,12 +3,14 @@ import { restricts } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { isIrreversible } from "../releases/data-barrier.ts"
 import { describeIrreversibleChange } from "../releases/irreversible-change.ts"
+import { whyNoWayBack } from "../releases/unsafe-start.ts"
 import { type Decision, type Hold, isRestricted, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { lock } from "./lock.ts"
 
-/** Only an operator may roll back an irreversible release that has received traffic. */
+/** Once a release has received traffic, only an operator may roll it back if it is irreversible, or left no way back. */
 export const cannotRollBack = (draft: Draft, rollout: Rollout): boolean =>
-  rollout.hadTraffic && isIrreversible(draft.state, rollout)
+  rollout.hadTraffic &&
+  (isIrreversible(draft.state, rollout) || whyNoWayBack(draft.state, rollout) !== undefined)
 
 /**
  * Stops a rollout: its traffic returns to the old pool, and its instances stay for inspection. `rule`: the row of the

@@ -2,6 +2,7 @@ import { blockerOf, isOverridden } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { instanceSpec } from "../instances/instance-spec.ts"
 import { isLeft, isLost } from "../instances/servers.ts"
+import { startsGroup } from "../model/compose/model.ts"
 import { type Configuration, changesBetween, commitOf, noConfiguration } from "../model/configuration.ts"
 import { namesDatabase } from "../model/database-scope.ts"
 import type { JobId, ReleaseId, RolloutNumber } from "../model/ids.ts"
@@ -14,8 +15,9 @@ import { copyJobOf, dataJobs } from "../state/data-jobs.ts"
 import { type Effect, inTransit } from "../state/effects.ts"
 import type { JobOutcome, ServerFacts } from "../state/input.ts"
 import { builtAtOf } from "../state/newest-release.ts"
-import { hasPauseDue } from "../state/pause.ts"
+import { bridgesOf, hasPauseDue } from "../state/pause.ts"
 import { keepsCommit } from "../state/places.ts"
+import { isSingleton, web } from "../state/process-types.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 import {
   abandonBridgeJob,
@@ -39,9 +41,23 @@ export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
   const job = `${state.app}-release-r${rollout.number}-0`
   draft.conclude(
     { type: "release-command-started", rollout: rollout.number, job, server },
-    "it runs before any instance starts",
+    isLeftToInstance(rollout)
+      ? "only one copy may run, so the new instance migrates when it starts"
+      : "it runs before any instance starts",
   )
-  prepareBridges(draft, rollout, job)
+  const { releaseJob } = draft.state
+  if (releaseJob && isLeftToInstance(rollout)) endReleaseJob(draft, releaseJob, undefined)
+  else prepareBridges(draft, rollout, job)
+}
+
+/**
+ * With `release.atStart` and `recreate`, a start without traffic would be a second copy. It is needed only for a pause
+ * or a bridge, which must know when the migration ends.
+ */
+function isLeftToInstance(rollout: Rollout): boolean {
+  const { policy, pause } = rollout
+  const isAtStart = startsGroup({ ...policy.run, start: policy.releaseCommand?.command ?? "" })
+  return isAtStart && isSingleton(rollout, web) && !pause && bridgesOf(rollout).length === 0
 }
 
 export const skipsReleaseCommand = (app: Application, rollout: Rollout): boolean =>

@@ -6,6 +6,7 @@ import { rollbackBarrier } from "../releases/migrations.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { originOf, previousIn } from "../releases/rollback-target.ts"
+import { whyUnsafeToStart } from "../releases/unsafe-start.ts"
 import type { Application, Region } from "../state/application.ts"
 import { hasCutOver } from "../state/pause.ts"
 import { activeIn, stableIn } from "../state/places.ts"
@@ -91,6 +92,7 @@ export function obstacleToRestore({ state, at }: Draft, rollout: Rollout): strin
   if (!region || !previous) return "no earlier release is retained"
   return (
     obstacleToReturn(state, "after-rollout", rollout, previous)?.because ??
+    whyUnsafeToStart(state, previous) ??
     (dataBarrier(state, previous.release, [region], at, "unjudged") && "its changes are irreversible")
   )
 }
@@ -180,6 +182,7 @@ function restorePrevious(
   const previous = previousIn(draft.state, region)
   if (!previous || dataBarrier(draft.state, previous.release, [region], draft.at, "unjudged")) return
   if (automatic && obstacleToReturn(draft.state, "failed-elsewhere", serving, previous)) return
+  if (automatic && whyUnsafeToStart(draft.state, previous)) return
   const restore = { release: previous.release, origin: originOf(previous), reason }
   draft.add({ type: "restore-requested", region: region.name, restore }, reason)
 }

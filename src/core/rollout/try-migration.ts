@@ -22,7 +22,7 @@ import { migrationFindings, migrationGaps, migrationRemedy } from "../releases/m
 import { projectedTo, regionsAhead } from "../releases/regions-ahead.ts"
 import type { Application, Region, Release } from "../state/application.ts"
 import { copyJobOf, copyJobs, dataJobs } from "../state/data-jobs.ts"
-import type { Effect, JobOfKind, JobSpec } from "../state/effects.ts"
+import type { Effect, InstanceSpec, JobSpec } from "../state/effects.ts"
 import type { JobOutcome } from "../state/input.ts"
 import type { DataJob } from "../state/migration-trial.ts"
 import { builtAtOf, newestRelease } from "../state/newest-release.ts"
@@ -219,14 +219,19 @@ function specOf(app: Application, region: Region, rollout: Rollout): JobSpec | u
   const { maxSize, maxLock, snapshots: keep, keepFor } = command.copy
   const instance = instanceSpec(release, job.ahead ?? region.name, job, { ...run, start: command.command })
   const there = job.ahead ? projectedTo(app, rollout, job.ahead) : rollout
-  if (job.kind === "migration-trial")
+  if (job.kind === "migration-trial") {
+    const control = controlFor(app, there, job)
     return {
       ...{ kind: job.kind, id, server, timeout: command.timeout, instance, maxSize, maxLock },
-      reference: referenceFor(app, there, job),
+      reference: control && { digest: control.digest, run: control.run },
+      control,
+      // A later region repeats the trial before it migrates, and only that result decides about a return.
+      previous: job.ahead ? undefined : previousFor(app, rollout, job),
       // It uses generated data, so it would show nothing new about a later region.
       replay: job.ahead ? undefined : replayFor(app, region, rollout, release),
       ...(command.copy.bridge && { earlierBridges: bridgesInUse(app, there) }),
     }
+  }
   const result = rollout.migrationTrial?.result
   return {
     ...{ kind: job.kind, id, server, timeout: copyTime, instance, maxSize, keep, keepFor },
@@ -250,19 +255,20 @@ const hasShownChange = (result: MigrationTrialResult | undefined): boolean =>
   result?.kind === "tried" && (result.gaps.length === 0 || result.findings.length + result.changes.length > 0)
 
 /** The newest release command that has succeeded on the real data. If it fails on a copy, the copy is at fault. */
-function referenceFor(
-  app: Application,
-  { region }: Rollout,
-  job: DataJob,
-): JobOfKind<"migration-trial">["reference"] {
+function controlFor(app: Application, { region }: Rollout, job: DataJob): InstanceSpec | undefined {
   const release = newestRelease(
     app,
     (one) => one.migratedIn?.includes(region) === true && !artifactGone(app, one),
   )
   const start = release?.policy.releaseCommand?.command
   if (!release || start === undefined) return undefined
-  const { digest, run } = instanceSpec(release, region, job, { ...release.policy.run, start })
-  return { digest, run }
+  return instanceSpec(release, region, job, { ...release.policy.run, start })
+}
+
+function previousFor(app: Application, rollout: Rollout, job: DataJob): InstanceSpec | undefined {
+  const release = app.releases[app.rollouts[rollout.from ?? 0]?.release ?? ""]
+  if (!release || artifactGone(app, release) || keepsCommit(app, rollout)) return undefined
+  return instanceSpec(release, rollout.region, job, release.policy.run)
 }
 
 function replayFor(

@@ -163,6 +163,10 @@ export type DataJobSpec = { readonly instance: InstanceSpec } & (
       readonly maxLock: Duration
       /** A release command that has succeeded on the real data. */
       readonly reference?: Pick<InstanceSpec, "digest" | "run"> | undefined
+      /** The same command with its own configuration. What it does to an equal copy too is no migration. */
+      readonly control?: InstanceSpec | undefined
+      /** An instance of the serving release, to start on the migrated copy. */
+      readonly previous?: InstanceSpec | undefined
       /** The exploration of both releases, to repeat on the previous one after the migration. */
       readonly replay?: ExplorationSpec | undefined
       /** Present if required columns are bridged. The serving release still needs these earlier bridges. */

@@ -23,7 +23,7 @@ export type Database = DatabaseScope & {
   readonly service?: string | undefined
   /** The name of its copy on the disposable server, by the variables that lead to it. */
   readonly copies: ReadonlyMap<string, string>
-  /** Copies it into the throwaway environment of this folder. */
+  /** Copies it into the throwaway environment of this folder. Copies of one extent in one folder are equal. */
   readonly copy: (dir: string, extent: Extent, signal: AbortSignal) => Promise<DatabaseCopy>
   readonly bridge: (step: BridgeStep, bridges: readonly Bridge[], signal: AbortSignal) => Promise<void>
   /** It may write further files whose names begin with that of `file`. */

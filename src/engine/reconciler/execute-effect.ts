@@ -190,7 +190,7 @@ async function runJob(execution: Execution, job: JobSpec): Sent {
 function releasesOf(job: JobSpec): readonly { readonly digest: Digest }[] {
   if (job.kind === "explore") return [job.baseline, job.candidate]
   if (job.kind === "migration-trial")
-    return [job.instance, job.reference ?? [], job.replay?.baseline ?? []].flat()
+    return [job.instance, job.reference ?? [], job.previous ?? [], job.replay?.baseline ?? []].flat()
   return job.kind === "task" ? [job.instance] : []
 }
 

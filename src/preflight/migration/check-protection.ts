@@ -17,7 +17,7 @@ import { lackOfRoom, withinFreeSpace } from "../../lib/disk.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { throwawayFolder } from "../throwaway/folder.ts"
 import type { ServerAccess } from "../throwaway/lend-artifact.ts"
-import { runOnCopies } from "./run-on-copies.ts"
+import { copyFiles, gapsOf, runOnCopies } from "./run-on-copies.ts"
 import { requireRedirectable } from "./try-migration.ts"
 
 type Context = CheckContext & ServerAccess
@@ -104,13 +104,20 @@ async function runCommand(
   stores: Stores,
   context: InFolder,
 ): Promise<void> {
-  const { failure, gaps } = await runOnCopies(
+  const files = await copyFiles(instance, stores, context)
+  const run = await runOnCopies(
     { ...instance, ...release },
-    { ...context, stores, timeout, extentOf: ({ bytes }) => (bytes > smallBytes ? "schema" : "whole") },
+    {
+      ...context,
+      stores,
+      files,
+      timeout,
+      extentOf: ({ bytes }) => (bytes > smallBytes ? "schema" : "whole"),
+    },
   )
-  if (failure !== undefined)
+  if (run.failure !== undefined)
     throw new Error(
-      `the release command fails in the throwaway environment, which has no network (${[failure, ...gaps].join("; ")}); move the steps that need the network to the build or to a hook`,
+      `the release command fails in the throwaway environment, which has no network (${[run.failure, ...gapsOf(run)].join("; ")}); move the steps that need the network to the build or to a hook`,
     )
 }
 

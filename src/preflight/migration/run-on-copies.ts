@@ -1,27 +1,38 @@
-import { chmod } from "node:fs/promises"
+import { existsSync } from "node:fs"
+import { chmod, readdir } from "node:fs/promises"
 import { join } from "node:path"
-import type { DatabaseChange, LockTimes } from "../../core/migration/observation.ts"
+import { hasMigrated } from "../../core/migration/bookkeeping.ts"
+import type { DatabaseChange, FileChange, LockTimes } from "../../core/migration/observation.ts"
 import { formatDuration } from "../../core/model/durations.ts"
+import { countOfNoun, listOf } from "../../core/model/format-numbers.ts"
 import type { AppName } from "../../core/model/ids.ts"
+import type { UnsafeStart } from "../../core/model/migration-trial.ts"
 import type { Duration } from "../../core/model/time.ts"
 import type { InstanceSpec } from "../../core/state/effects.ts"
 import { addressesIn } from "../../data/addresses.ts"
 import { overridesFor } from "../../data/container-variables.ts"
 import { openEnvironment } from "../../data/copy-environment.ts"
-import { copySmallFiles, hasOtherChanges, listDataFiles } from "../../data/data-files.ts"
 import { type Database, type DatabaseCopy, type Extent, isExternal } from "../../data/engines/database.ts"
 import { engines } from "../../data/engines/index.ts"
+import { contentsIn, dataFolderOf, FileCopies } from "../../data/file-copies.ts"
 import { dataHomeOf, type Stores, variablesOf } from "../../data/find-databases.ts"
 import { pathOf } from "../../data/services/programs.ts"
+import { familyOf } from "../throwaway/declared-services.ts"
 import type { ServerAccess } from "../throwaway/lend-artifact.ts"
 import { type Launch, Runner } from "../throwaway/runner/runner.ts"
+import { startPrevious } from "./start-previous.ts"
 
 export type RunOptions = ServerAccess & {
   readonly app: AppName
   /** A throwaway folder. */
   readonly dir: string
   readonly stores: Stores
+  readonly files: FileCopies
   readonly extentOf: (database: Database) => Extent
+  /** These data folders get only their databases. The run then reports `contents` instead of `files`. */
+  readonly emptied?: readonly string[] | undefined
+  /** It is started on the copies if the command has migrated them. */
+  readonly previous?: InstanceSpec | undefined
   readonly timeout: Duration
   readonly signal: AbortSignal
 } & Hooks
@@ -42,8 +53,12 @@ export type Run = {
   readonly failure: string | undefined
   /** The end of its log, which may contain values. */
   readonly output: string
-  /** The stores besides the copies that it used. */
-  readonly gaps: readonly string[]
+  /** The stores besides the copies that it used. `isDatabase`: a known engine, whose records a migration may change. */
+  readonly stores: readonly { readonly title: string; readonly isDatabase: boolean }[]
+  readonly files: readonly FileChange[]
+  /** The hash of each file that it has left in the data folders. */
+  readonly contents?: ReadonlyMap<string, string> | undefined
+  readonly unsafeStart?: UnsafeStart | undefined
 }
 
 const sampleIntervalMs = 50
@@ -53,58 +68,97 @@ const maxIdle: Duration = 120_000
 
 /** Runs `instance.run.start` in a throwaway environment, on copies of the databases and with the real secrets. */
 export async function runOnCopies(instance: InstanceSpec, options: RunOptions): Promise<Run> {
-  const { app, dir, stores, extentOf, signal } = options
+  const { app, dir, stores, files, extentOf, emptied, previous, signal } = options
   const addresses = addressesIn(variablesOf(instance))
   const hasRedis = addresses.otherServices.includes("redis") && pathOf("redis") !== undefined
   await using cleanup = new AsyncDisposableStack()
-  const throwaway = cleanup.use(await openEnvironment(instance, stores, hasRedis ? ["redis"] : [], options))
+  const throwaway = cleanup.use(
+    await openEnvironment(instance, stores, hasRedis ? ["redis"] : [], options, previous),
+  )
   const home = join(dir, dataHomeOf(app, instance))
-  await copySmallFiles(stores.files, home)
+  await files.placeIn(home, emptied)
   const copies = new Map<string, DatabaseCopy>()
   for (const database of stores.databases)
     copies.set(database.name, cleanup.use(await database.copy(dir, extentOf(database), signal)))
   for (const [name, copy] of copies) await options.before?.(copy, name)
-  const files = await listDataFiles(home)
   // A container is refused a data folder that it cannot write to. The folders above keep other users out.
-  if (throwaway.isImage) for (const { kind, path } of files) if (kind === "folder") await chmod(path, 0o777)
+  if (throwaway.isImage) await openFolders(home)
 
-  const redirected = addresses.redirect(new Map(stores.databases.flatMap((database) => [...database.copies])))
-  const task = instance.run.compose
-    ? groupTask(instance, redirected)
-    : singleTask(instance, redirected, throwaway.variablesOf(stores.services))
+  const launchOf = (spec: InstanceSpec): Launch => {
+    const ofCopies = new Map(stores.databases.flatMap((database) => [...database.copies]))
+    const redirected = addressesIn(variablesOf(spec)).redirect(ofCopies)
+    return spec.run.compose
+      ? groupTask(spec, redirected)
+      : singleTask(spec, redirected, throwaway.variablesOf(stores.services))
+  }
+  const task = launchOf(instance)
   const runner = new Runner(throwaway.compute, options)
   const startedAt = performance.now()
   const { failure, locks } = await runAndSampleLocks(runner, task, [...copies.values()], options)
   const duration = Math.round(performance.now() - startedAt)
   await runner.stop(task.id, 0)
 
-  const databases: DatabaseChange[] = []
+  const migrated: { readonly copy: DatabaseCopy; readonly change: DatabaseChange }[] = []
   for (const [name, copy] of copies) {
     if (failure === undefined) await options.after?.(copy, name)
     const change = await copy.compare()
     if (failure === undefined) await options.compared?.(copy, change)
-    databases.push(change)
+    migrated.push({ copy, change })
   }
+  const databases = migrated.map(({ change }) => change)
   const used = new Set(throwaway.connections().map(({ service }) => service))
   if (stores.databases.some(isExternal)) used.delete("postgresql")
   const empty = throwaway
     .called()
     .filter(({ name }) => !stores.databases.some(({ service }) => service === name))
-  const gaps = [
-    ...[...used].map((service) => `its effect on ${engines[service].title} was not tried`),
-    ...empty.map(({ name }) => `its effect on the service ${name} was not tried`),
-    ...(hasOtherChanges(files, await listDataFiles(home))
-      ? ["it changes other files in the data folders, which were not examined"]
-      : []),
-  ]
-  return {
+  const names = [...copies.keys()]
+  const run = {
     duration,
     databases,
     locks,
     failure,
-    gaps,
+    stores: [
+      ...[...used].map((name) => ({ title: engines[name].title, isDatabase: name !== "redis" })),
+      ...empty.map((service) => ({
+        title: `the service ${service.name}`,
+        isDatabase: (familyOf(service) ?? "redis") !== "redis",
+      })),
+    ],
+    files: emptied ? [] : await files.changesIn(home, names),
+    contents: emptied && (await contentsIn(home, names)),
     output: await runner.log(task.id, outputBytes),
   }
+  if (!previous || failure !== undefined || !databases.some(hasMigrated)) return run
+  const unsafeStart = await startPrevious(runner, { ...launchOf(previous), id: "previous" }, migrated, signal)
+  return { ...run, unsafeStart }
+}
+
+/** Takes the files from which the runs in a throwaway folder get their copies. */
+export const copyFiles = (
+  instance: InstanceSpec,
+  { files }: Stores,
+  { app, artifactsIn, dir }: Pick<RunOptions, "app" | "artifactsIn" | "dir">,
+): Promise<FileCopies> => FileCopies.take(join(artifactsIn, dataHomeOf(app, instance)), files, dir)
+
+/** The effects of a run that were not examined, as clauses. */
+export function gapsOf({ stores, files }: Pick<Run, "stores" | "files">): readonly string[] {
+  // The name of a file may be a user's value.
+  const folders = [...new Set(files.map(({ name }) => dataFolderOf(name)))]
+  const verb = files.some(({ kind }) => kind !== "uncopied") ? "changes" : "uses"
+  return [
+    ...stores.map(({ title }) => `its effect on ${title} was not tried`),
+    ...(files.length > 0
+      ? [
+          `it ${verb} ${countOfNoun(files.length, "other file")} in ${listOf(folders)}, whose content was not examined`,
+        ]
+      : []),
+  ]
+}
+
+/** Opens no file, because a read would look like the command's. Nothing has run yet, so there are no links. */
+async function openFolders(home: string): Promise<void> {
+  for (const entry of existsSync(home) ? await readdir(home, { recursive: true, withFileTypes: true }) : [])
+    if (entry.isDirectory()) await chmod(join(entry.parentPath, entry.name), 0o777)
 }
 
 type Variables = Readonly<Record<string, string>>

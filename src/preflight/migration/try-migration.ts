@@ -1,5 +1,6 @@
 import type { DataJobContext } from "../../agent/jobs/data-jobs.ts"
 import { JobMask, secretsOf } from "../../agent/jobs/job-mask.ts"
+import { hasMigrated } from "../../core/migration/bookkeeping.ts"
 import { withoutObsoleteBridges } from "../../core/migration/bridges.ts"
 import { causeOfFailure } from "../../core/migration/failure.ts"
 import {
@@ -24,14 +25,15 @@ import { errorText } from "../../lib/error-text.ts"
 import { throwawayFolder } from "../throwaway/folder.ts"
 import type { ServerAccess } from "../throwaway/lend-artifact.ts"
 import { constantsNear } from "./constants.ts"
-import { type Hooks, type Run, runOnCopies } from "./run-on-copies.ts"
+import { runControl } from "./run-control.ts"
+import { copyFiles, gapsOf, type Run, type RunOptions, runOnCopies } from "./run-on-copies.ts"
 import { BridgeTrial } from "./try-bridges.ts"
 
 type Job = JobOfKind<"migration-trial">
 type Context = DataJobContext & ServerAccess
 type ExtentOf = (database: Database) => Extent
-/** A run that can be repeated on the same rows. */
-type ExtentRun = Run & { readonly extentOf: ExtentOf }
+/** A run that can be repeated on the same rows. `limits`: why rows were left out. */
+type ExtentRun = Run & { readonly extentOf: ExtentOf; readonly limits?: readonly string[] }
 
 /** The copy, its first state, and a table that is being rewritten. */
 const roomFactor = 3
@@ -64,11 +66,22 @@ async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<
   const { app, copiesIn, report, signal } = context
   requireRoom(copiesIn, roomFactor * smallBytes)
   await using folder = throwawayFolder(copiesIn)
-  const run = async (instance: InstanceSpec, extentOf: ExtentOf, hooks: Hooks = {}): Promise<ExtentRun> => ({
+  const files = await copyFiles(job.instance, stores, { ...context, dir: folder.dir })
+  const run = async (
+    instance: InstanceSpec,
+    extentOf: ExtentOf,
+    more: Partial<RunOptions> = {},
+  ): Promise<ExtentRun> => ({
     extentOf,
     ...(await withinFreeSpace(copiesIn, signal, (limit) =>
       runOnCopies(instance, {
-        ...{ ...context, ...hooks, dir: folder.dir, stores, timeout: job.timeout, signal: limit },
+        ...context,
+        ...more,
+        dir: folder.dir,
+        stores,
+        files,
+        timeout: job.timeout,
+        signal: limit,
         extentOf: (database) => (isLarge(database) ? extentOf(database) : "whole"),
       }),
     )),
@@ -80,14 +93,22 @@ async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<
   const result = await runOnEnoughRows(
     job,
     stores,
-    (extentOf) => run(job.instance, extentOf, bridgeTrial?.hooks),
+    (extentOf, previous) => run(job.instance, extentOf, { ...bridgeTrial?.hooks, previous }),
     context,
   )
-  const { locks, duration, extentOf } = result
+  const { locks, duration, extentOf, unsafeStart } = result
+  const own = await runControl(result, {
+    candidate: job.instance,
+    control: result.failure === undefined ? job.control : undefined,
+    files,
+    runAgain: (instance, emptied) => run(instance, extentOf, { emptied }),
+    report,
+    signal,
+  })
   const databases =
-    job.earlierBridges?.length === 0 ? result.databases.map(withoutObsoleteBridges) : result.databases
+    job.earlierBridges?.length === 0 ? own.databases.map(withoutObsoleteBridges) : own.databases
   await context.snapshots.noteMigratedSchemas(app, job.instance.region, migratedSchemas(stores, databases))
-  const gaps = [...stores.problems, ...result.gaps]
+  const gaps = [...stores.problems, ...(result.limits ?? []), ...gapsOf(own)]
   if (result.failure === undefined) {
     const hasNewSchema = databases.some(({ before, after }) => before.digest !== after.digest)
     const mask = new JobMask(app, secretsOf(job)).text
@@ -102,7 +123,8 @@ async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<
     // A replay begins with the previous release's own schema, so the earlier migrations run again too.
     const bridges = [...(job.earlierBridges ?? []), ...(bridged?.bridges ?? [])]
     const replay = hasNewSchema && job.replay ? await replayPrevious(job.replay, bridges, context) : undefined
-    const evidence = { databases, locks, gaps, replay, duration, hasFinished: true }
+    const routineGaps = gapsOf({ stores: own.routineStores, files: [] })
+    const evidence = { databases, locks, gaps, routineGaps, replay, duration, unsafeStart, hasFinished: true }
     return summarizeTrial({ ...evidence, ...bridged }, job.maxLock)
   }
 
@@ -145,19 +167,20 @@ const migratedSchemas = (
 
 /** Most releases have nothing to migrate, which a copy of the small tables shows in seconds. */
 async function runOnEnoughRows(
-  { maxSize }: Job,
+  { maxSize, previous }: Job,
   { databases }: Stores,
-  run: (extentOf: ExtentOf) => Promise<ExtentRun>,
+  run: (extentOf: ExtentOf, previous?: InstanceSpec) => Promise<ExtentRun>,
   { copiesIn, report, signal }: Context,
 ): Promise<ExtentRun> {
   const large = databases.filter(isLarge)
-  if (large.length === 0) return run(() => "whole")
+  if (large.length === 0) return run(() => "whole", previous)
   report("Trying the command on the schema and the small tables")
   const probe = await run(() => "probe").catch(() => undefined)
   signal.throwIfAborted()
   // A command may go past the error that a probe of SQLite causes.
   const isHarmless = probe && probe.failure === undefined && !probe.output.includes("disk image is malformed")
-  if (isHarmless && probe.databases.every(isUnchanged)) return probe
+  // A seed that stays within the small tables has shown its whole effect.
+  if (isHarmless && probe.databases.every((one) => !hasMigrated(one) && !one.usesOmitted)) return probe
 
   const limits = new Map<Database, string>()
   let needed = 0
@@ -172,12 +195,12 @@ async function runOnEnoughRows(
   }
   const withinLimits = async (): Promise<ExtentRun> => {
     report(limits.size < large.length ? "Trying it on all rows" : "Trying it on the schema only")
-    const result = await run((database) => (limits.has(database) ? "schema" : "whole"))
+    const result = await run((database) => (limits.has(database) ? "schema" : "whole"), previous)
     const gaps = [...limits].map(
       ([{ name }, because]) =>
         `only the schema and the small tables of ${name} were tried, because ${because}`,
     )
-    return { ...result, gaps: [...gaps, ...result.gaps] }
+    return { ...result, limits: gaps }
   }
   return withinLimits().catch((error: unknown) => {
     if (signal.aborted || limits.size === large.length) throw error

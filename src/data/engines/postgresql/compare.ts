@@ -39,6 +39,7 @@ export async function recordFirstState(
       before: (table) => loadFingerprints(session, table, files.get(table.name) ?? ""),
       after: (table) => relationOf((table as PostgresTable).sqlName, fingerprint),
       counts: async (sql) => (await session.values(sql)).map(Number),
+      rows: async (sql) => (await session.rows(sql)).map(Object.values),
       nullInNewest: async ({ name }) => nulls.get(name) ?? [],
       defaultOf,
       holdsDefault,

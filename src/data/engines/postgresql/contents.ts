@@ -28,7 +28,13 @@ async function positionsIn(session: Session): Promise<readonly SchemaObject[]> {
     const [value, isCalled] = await session.values(`SELECT last_value, is_called FROM ${sqlName}`)
     const definition = `${name} ${value} ${isCalled}`
     if (isCalled || value !== start)
-      positions.push({ kind: "position", name: `of ${name}`, table: table ?? undefined, definition })
+      positions.push({
+        kind: "position",
+        name: `of ${name}`,
+        table: table ?? undefined,
+        definition,
+        position: Number(value),
+      })
   }
   return positions
 }

@@ -1,11 +1,10 @@
 import { closeSync, openSync } from "node:fs"
-import { mkdtemp, rm } from "node:fs/promises"
-import { join } from "node:path"
 import { quoted } from "../../../core/model/sql-names.ts"
 import { folderOf, standInPassword } from "../../../preflight/throwaway/declared-services.ts"
 import { standInName } from "../../../preflight/throwaway/stand-ins.ts"
 import { serviceFolder } from "../../../preflight/throwaway/throwaway.ts"
 import type { Address } from "../../addresses.ts"
+import { originalOf } from "../../data-files.ts"
 import { outputOf } from "../../tool.ts"
 import { archiveFilesOf } from "./archive.ts"
 import type { Storage } from "./catalog.ts"
@@ -86,18 +85,15 @@ export async function transfer(
   empty: readonly string[] | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  const folder = await mkdtemp(join(dir, "archive-"))
-  const file = join(folder, "0")
   const partial = empty ? ["--no-blobs", ...empty.map((name) => `--exclude-table-data=${name}`)] : []
-  try {
-    await givingWay(source.live, signal, (live, within) =>
+  const name = `${copyFolderOf(source)}/${address.database}`
+  const original = await originalOf(dir, name, empty ? "partial" : "whole", (file) =>
+    givingWay(source.live, signal, (live, within) =>
       dump(live, { file, options: ["--compress=0", ...partial], signal: within }, async () => undefined),
-    )
-    await restoreSections(address, archiveFilesOf(file), ["pre-data"], signal)
-    await loadRows(source, address, archiveFilesOf(file), signal)
-  } finally {
-    await rm(folder, { recursive: true, force: true })
-  }
+    ),
+  )
+  await restoreSections(address, archiveFilesOf(original), ["pre-data"], signal)
+  await loadRows(source, address, archiveFilesOf(original), signal)
 }
 
 /**

@@ -1,3 +1,4 @@
+import { hash } from "node:crypto"
 import {
   type Column,
   type ColumnChange,
@@ -27,6 +28,8 @@ export type States = {
   readonly after: (table: Table) => Relation
   /** The only row of a query. */
   readonly counts: (sql: string) => Promise<readonly number[]>
+  /** All rows of a query. They may hold values, of which only hashes are kept. */
+  readonly rows: (sql: string) => Promise<readonly (readonly unknown[])[]>
   /** The columns that were NULL in the newest row before the command. */
   readonly nullInNewest: (table: Table) => Promise<readonly string[]>
   /** An expression with the value of a column that an insert omits. */
@@ -71,7 +74,12 @@ type Pair = {
   readonly kept: readonly string[]
 }
 
-type RowChanges = Pick<TableChange, "deleted" | "replaced" | "altered" | "columns">
+type RowChanges = Pick<TableChange, "deleted" | "replaced" | "altered" | "columns" | "marks">
+
+/** A command that alters more rows of one table is never taken for routine. */
+const maxMarkedRows = 10_000
+const markOf = (parts: readonly unknown[]): string =>
+  hash("sha1", JSON.stringify(parts.map(String)), "base64")
 
 const noRows = {
   ...{ rows: 0, rowsAfter: 0, deleted: 0, replaced: 0, altered: 0 },
@@ -158,10 +166,11 @@ async function compareByKey(
       `${b} IS NULL AND ${a} IS NOT NULL`,
     ]
   }
+  const differs = `(${exactValues(old, "b", kept)}) IS DISTINCT FROM (${exactValues(now, "a", kept)})`
   const conditions = [
     isGone,
     keys.map((key) => `${old.key("b", key)} IS NULL`).join(" OR "),
-    `(${exactValues(old, "b", kept)}) IS DISTINCT FROM (${exactValues(now, "a", kept)})`,
+    differs,
     ...table.columns.flatMap(({ name }) => conditionsOf(name)),
   ]
   const [gone = 0, keyless = 0, differing = 0, ...counts] = await states.counts(
@@ -191,12 +200,56 @@ async function compareByKey(
   // A row that has only received another key is not lost, and a table with one row often holds a version.
   const lost = gone > 0 && rows > 1 ? await countMissing(pair, content, `${joined} WHERE ${isGone}`) : 0
   const deleted = Math.max(lost, Math.min(gone, rows - rowsAfter))
-  return {
-    deleted,
-    replaced: gone - deleted,
-    altered: keyless > 0 ? await countAltered(pair) : differing,
-    columns,
+  const altered = keyless > 0 ? await countAltered(pair) : differing
+  const marks = await marksOf(altered, () =>
+    keyless > 0 ? marksWithoutKey(pair) : marksByKey(pair, keys, `${joined} WHERE ${differs}`, isGone),
+  )
+  return { deleted, replaced: gone - deleted, altered, columns, marks }
+}
+
+async function marksOf(
+  altered: number,
+  read: () => Promise<readonly string[]>,
+): Promise<TableChange["marks"]> {
+  if (altered === 0) return []
+  return altered <= maxMarkedRows ? read() : undefined
+}
+
+/** A mark for each row that is gone, and for each value that was emptied, filled or changed. */
+async function marksByKey(
+  { old, now, states, kept }: Pair,
+  keys: readonly string[],
+  alteredRows: string,
+  isGone: string,
+): Promise<readonly string[]> {
+  const effects = kept.map(
+    (name) => `CASE WHEN ${isGone} THEN 'gone'
+      WHEN ${old.exact("b", name)} IS NOT DISTINCT FROM ${now.exact("a", name)} THEN ''
+      WHEN ${now.value("a", name)} IS NULL THEN 'emptied'
+      WHEN ${old.value("b", name)} IS NULL THEN 'filled' ELSE 'changed' END`,
+  )
+  const selected = [...keys.map((key) => old.exact("b", key)), ...effects]
+  const rows = await states.rows(
+    `SELECT ${selected.map((sql, at) => `${sql} AS v${at}`)} FROM ${alteredRows}`,
+  )
+  return rows.flatMap((row) => {
+    const key = row.slice(0, keys.length)
+    const ofColumns = row.slice(keys.length)
+    if (ofColumns[0] === "gone") return markOf(key)
+    return ofColumns.flatMap((effect, at) => (effect === "" ? [] : markOf([...key, kept[at], effect])))
+  })
+}
+
+/** A row without a key is known by its values: a mark for each that is gone, and for each value that a column has lost. */
+async function marksWithoutKey({ old, now, states, kept }: Pair): Promise<readonly string[]> {
+  const marks: (readonly string[])[] = []
+  for (const columns of [kept, ...kept.map((name) => [name])]) {
+    const side = ({ exact, from }: Relation): string =>
+      `SELECT ${columns.map((name, at) => `${exact("t", name)} AS v${at}`)} FROM ${from} t`
+    const rows = await states.rows(`${side(old)} EXCEPT ${side(now)}`)
+    marks.push(rows.map((row) => markOf([...columns, ...row])))
   }
+  return marks.flat()
 }
 
 const exactValues = ({ exact }: Relation, alias: string, columns: readonly string[]): string =>
@@ -256,7 +309,7 @@ async function compareWithoutKey(pair: Pair, table: Table, successor: Table): Pr
       movedTo,
     })
   }
-  return { deleted, replaced, altered, columns }
+  return { deleted, replaced, altered, columns, marks: await marksOf(altered, () => marksWithoutKey(pair)) }
 }
 
 /** The first new column that has every value of a dropped one. */

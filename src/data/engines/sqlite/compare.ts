@@ -29,6 +29,11 @@ export async function compare(
       statement.setReturnArrays(true)
       return Object.values(statement.get() ?? []).map(Number)
     },
+    async rows(sql) {
+      const statement = db.prepare(sql)
+      statement.setReadBigInts(true)
+      return statement.all().map(Object.values)
+    },
     async nullInNewest({ name, columns }) {
       const hasRowId = !db.prepare("SELECT wr FROM pragma_table_list(?) WHERE schema = 'old'").get(name)?.wr
       const nulls = columns.map((column) => `${quoted(column.name)} IS NULL AS ${quoted(column.name)}`)

@@ -17,7 +17,7 @@ import { sumOf } from "../../../core/model/counts.ts"
 import { requireRoom } from "../../../lib/disk.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
-import { dataFoldersIn, openExactly, realPathIn, restoredName } from "../../data-files.ts"
+import { dataFoldersIn, openExactly, originalOf, realPathIn, restoredName } from "../../data-files.ts"
 import { outputOf, startTool } from "../../tool.ts"
 import {
   type Activity,
@@ -106,9 +106,12 @@ export function sqliteDatabase(
     bytes: sizeOf(path) + sizeOf(`${path}-wal`),
     isEmpty: !existsSync(path),
     async copy(dir, extent, signal) {
-      const [pristine, copy] = [join(dir, "environment", "pristine", name), join(dir, homeInside, name)]
-      for (const file of [pristine, copy]) await mkdir(dirname(file), { recursive: true })
-      const omitted = await runSqlite("copy", signal, path, pristine, extent)
+      const pristine = await originalOf(dir, name, extent, async (file) =>
+        writeFile(`${file}.omitted`, JSON.stringify(await runSqlite("copy", signal, path, file, extent))),
+      )
+      const omitted: readonly string[] = JSON.parse(await readFile(`${pristine}.omitted`, "utf8"))
+      const copy = join(dir, homeInside, name)
+      await mkdir(dirname(copy), { recursive: true })
       await runSqlite("duplicate", signal, pristine, copy)
       let rounds = 0
       const copiedAtSeconds = Math.floor(Date.now() / 1_000)

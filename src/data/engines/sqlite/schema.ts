@@ -137,7 +137,11 @@ function countersOf(db: DatabaseSync, state: string, omitted: ReadonlySet<string
   const lastRowOf = (table: string): unknown =>
     db.prepare(`SELECT quote(coalesce(max(_rowid_), 0)) AS id FROM ${state}.${quoted(table)}`).get()?.id
   return counters
-    .map(({ name, position }) => ({ table: String(name), definition: String(position) }))
+    .map(({ name, position }) => ({
+      table: String(name),
+      definition: String(position),
+      position: Number(position),
+    }))
     .filter(({ table, definition }) => omitted.has(table) || definition !== lastRowOf(table))
     .map((counter) => ({ ...counter, kind: "row counter", name: `of ${counter.table}` }))
 }

@@ -125,14 +125,18 @@ function completed(
   }
 }
 
-/** A start without traffic is a second copy, and serves only the trial on a copy of the data. */
-function releaseLines({ release }: Proposal, { copiesData }: Layout, single: string | undefined): Lines {
-  if (release === undefined || (release === "atStart" && (!copiesData || single))) return []
+/** `atStart` serves only the trial, which needs the memory for a second group. A bridge would start a real second copy. */
+function releaseLines(
+  { release, entry }: Proposal,
+  { copiesData, sizing }: Layout,
+  single: string | undefined,
+): Lines {
+  const canTryStart = copiesData && sizing.overlaps && (entry !== undefined || !single)
+  if (release === undefined || (release === "atStart" && !canTryStart)) return []
+  const copy = release === "atStart" && single ? true : { bridge: true }
   const command = release === "atStart" ? { atStart: true } : release
   const comment = copiesData
     ? "tried on a copy of the data first, with a snapshot from before each migration"
     : "runs once per region, before instances start"
-  return [
-    `release: ${inOneLine({ ...command, ...(copiesData && { copy: { bridge: true } }) })}   # ${comment}`,
-  ]
+  return [`release: ${inOneLine({ ...command, ...(copiesData && { copy }) })}   # ${comment}`]
 }

@@ -119,7 +119,7 @@ function remarksOn(proposal: Proposal, draft: Draft): readonly string[] {
     proposal.release !== undefined &&
       (policy.releaseCommand?.copy
         ? "Each migration is first tried on a copy of the data, and a snapshot from before it stays on the server for 7 days. To turn that off, remove release.copy."
-        : `Migrations get no trial and no snapshot, because ${draft.copiesData ? "that would start a second copy" : "only PostgreSQL and SQLite can be copied"}.`),
+        : `Migrations get no trial and no snapshot, because ${draft.copiesData ? "there is no room for a second copy, or it serves no HTTP" : "only PostgreSQL and SQLite can be copied"}.`),
     policy.explore && "A browser will explore each release.",
     hosts.length > 1 && `Point ${hosts.join(" and ")} at the server.`,
     configuration.values.length > 0 &&

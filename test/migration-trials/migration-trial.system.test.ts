@@ -256,6 +256,15 @@ it.skipIf(!postgresBin)(
   },
 )
 
+it.skipIf(!postgresBin)("reports a database without tables as empty", async () => {
+  const { server, sql } = await shops.open("postgresql", newFolder())
+  sql("DROP SCHEMA public CASCADE")
+  expect(await server.trial("CREATE TABLE orders (id integer)")).toMatchObject({
+    kind: "failed",
+    isEmpty: true,
+  })
+})
+
 it("says that another kind of store was not tried", async () => {
   const server = new DataServer(newFolder())
   server.variables = { DATABASE_URL: "mysql://shop:secret@127.0.0.1:1/shop" }

@@ -77,13 +77,21 @@ export type DatabaseLocation = {
   readonly otherSchemas: readonly string[]
 }
 
-/** `because` continues "not tried, because". */
+/** `because` continues "not tried, because". `isEmpty`: no database has a table. */
 export type MigrationTrialResult =
   | ({ readonly kind: "tried" } & MigrationSummary)
-  | { readonly kind: "skipped"; readonly because: string; readonly lacksMemory?: true }
+  | {
+      readonly kind: "skipped"
+      readonly because: string
+      readonly lacksMemory?: true
+      readonly isEmpty?: true
+    }
 
 export const hasNothingToMigrate = (result: MigrationTrialResult | undefined): boolean =>
   result?.kind === "tried" && result.compatibility === "unchanged"
+
+export const needsNoSnapshot = (result: MigrationTrialResult | undefined): boolean =>
+  hasNothingToMigrate(result) || (result?.kind === "skipped" && result.isEmpty === true)
 
 /** `rollout`: the first whose migration the data does not have. `release`: the one that was serving. */
 export type SnapshotOrigin = {

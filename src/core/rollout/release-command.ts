@@ -6,7 +6,7 @@ import { startsGroup } from "../model/compose/model.ts"
 import { type Configuration, changesBetween, commitOf, noConfiguration } from "../model/configuration.ts"
 import { namesDatabase } from "../model/database-scope.ts"
 import type { JobId, ReleaseId, RolloutNumber } from "../model/ids.ts"
-import { hasNothingToMigrate } from "../model/migration-trial.ts"
+import { needsNoSnapshot } from "../model/migration-trial.ts"
 import { openFindings } from "../model/queued-checks.ts"
 import type { Instant } from "../model/time.ts"
 import { migrationFindings } from "../releases/migration-trial.ts"
@@ -81,8 +81,8 @@ function wouldDelayConfiguration(app: Application, rollout: Rollout): boolean {
   if (dataJobs(app).some(({ id }) => id !== copyJobOf(rollout)?.id)) return true
   if (!rollout.policy.releaseCommand?.copy) return false
   const { phase, migrationTrial, snapshot } = rollout
-  const isUnchanged = hasNothingToMigrate(migrationTrial?.result)
-  if (phase.name !== "queued" && !isUnchanged && snapshot?.endedAt === undefined) return true
+  const lacksSnapshot = !needsNoSnapshot(migrationTrial?.result) && snapshot?.endedAt === undefined
+  if (phase.name !== "queued" && lacksSnapshot) return true
   const [before, after] = [app.rollouts[rollout.from ?? 0], rollout].map(
     (one) => app.releases[one?.release ?? ""]?.configuration ?? noConfiguration,
   ) as [Configuration, Configuration]

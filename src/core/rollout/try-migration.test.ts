@@ -27,6 +27,12 @@ it("takes no snapshot if there is nothing to migrate", () => {
   expect([live(), latest().snapshot]).toEqual(["b2", undefined])
 })
 
+it("takes no snapshot of a database without tables, so that none can fail", () => {
+  const { end, live, latest } = trying()
+  end({ kind: "failed", because: "the database has no tables yet", isEmpty: true })
+  expect([live(), latest().snapshot, latest().releaseCommand?.passed]).toEqual(["b2", undefined, true])
+})
+
 it("halts without a lock until each finding is accepted, and takes the snapshot afterwards", () => {
   const { end, status, accept, jobs, save, live, notices, world } = trying()
   end(tried("incompatible", emptied, dropped))

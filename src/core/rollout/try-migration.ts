@@ -11,6 +11,7 @@ import type { JobId, RegionName } from "../model/ids.ts"
 import {
   hasNothingToMigrate,
   type MigrationTrialResult,
+  needsNoSnapshot,
   type SnapshotResult,
   untriedEntry,
 } from "../model/migration-trial.ts"
@@ -132,8 +133,8 @@ function mayMigrate(draft: Draft, rollout: Rollout): boolean {
   }
   // Regions may share a database, and a migration that waits for a copy's locks blocks every query behind it.
   if (state.releaseJob || dataJobs(state).length > 0 || hasPauseDue(state, rollout)) return false
-  if (hasNothingToMigrate(result)) return true
   const ahead = nextRegionAhead(state, rollout)?.name
+  if (needsNoSnapshot(result) && !ahead) return true
   if (result && !ahead && snapshot?.endedAt !== undefined && at - snapshot.endedAt <= maxSnapshotAge)
     return true
   const server = serverFor(state, ahead ? projectedTo(state, rollout, ahead) : rollout)
@@ -193,10 +194,16 @@ export function snapshotResultOf(outcome: JobOutcome): Partial<SnapshotResult> {
 
 function endTrial(draft: Draft, { number }: Rollout, outcome: JobOutcome, ahead?: RegionName): void {
   const lacksMemory = outcome.kind === "failed" && outcome.lacksMemory
+  const isEmpty = outcome.kind === "failed" && outcome.isEmpty
   const result: MigrationTrialResult =
     outcome.kind === "tried"
       ? outcome
-      : { kind: "skipped", because: failureOf(outcome), ...(lacksMemory && { lacksMemory }) }
+      : {
+          kind: "skipped",
+          because: failureOf(outcome),
+          ...(lacksMemory && { lacksMemory }),
+          ...(isEmpty && { isEmpty }),
+        }
   draft.conclude(
     { type: "migration-trial-ended", rollout: number, result, ...(ahead && { ahead }) },
     describeTrial(result),

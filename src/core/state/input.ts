@@ -309,8 +309,13 @@ export type JobOutcome =
   | ({ readonly kind: "explored" } & ExplorationSummary)
   | ({ readonly kind: "tried" } & MigrationSummary)
   | ({ readonly kind: "snapshots" } & SnapshotResult)
-  /** `lacksMemory`: a check was skipped or stopped, because the server had too little. */
-  | { readonly kind: "failed"; readonly because: string; readonly lacksMemory?: true }
+  /** `lacksMemory`: a check was skipped or stopped, because the server had too little. `isEmpty`: a trial found no table. */
+  | {
+      readonly kind: "failed"
+      readonly because: string
+      readonly lacksMemory?: true
+      readonly isEmpty?: true
+    }
 
 export type ServerStatus = {
   readonly server: ServerName

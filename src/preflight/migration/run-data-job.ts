@@ -8,7 +8,7 @@ import { tryMigration } from "./try-migration.ts"
 
 /** Rejects with the reason if the job has done nothing. */
 export async function runDataJob(job: DataJob, context: DataJobContext & ServerAccess): Promise<JobOutcome> {
-  if (job.kind === "migration-trial") return { kind: "tried", ...(await tryMigration(job, context)) }
+  if (job.kind === "migration-trial") return tryMigration(job, context)
   if (job.kind === "bridge" || job.kind === "restore-check") {
     await (job.kind === "bridge" ? setBridges(job, context) : checkRestore(job, context))
     return { kind: "passed" }

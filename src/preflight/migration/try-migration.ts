@@ -16,6 +16,7 @@ import { describeScope } from "../../core/model/database-scope.ts"
 import type { ExplorationSpec } from "../../core/model/exploration.ts"
 import type { MigrationSummary } from "../../core/model/migration-trial.ts"
 import type { InstanceSpec, JobOfKind } from "../../core/state/effects.ts"
+import type { JobOutcome } from "../../core/state/input.ts"
 import { addressesIn } from "../../data/addresses.ts"
 import { type Database, type Extent, smallBytes } from "../../data/engines/database.ts"
 import { keyOf } from "../../data/engines/postgresql/discovery.ts"
@@ -41,14 +42,19 @@ const roomFactor = 3
 const isLarge = ({ bytes }: Database): boolean => bytes > smallBytes
 
 /** Runs a release command on copies of the databases, and reports its effects. Throws with the reason if it cannot. */
-export async function tryMigration(job: Job, context: Context): Promise<MigrationSummary> {
+export async function tryMigration(job: Job, context: Context): Promise<JobOutcome> {
   await using cleanup = new AsyncDisposableStack()
   const stores = await findStores(job.instance, context, cleanup)
-  if (stores.databases.every(({ isEmpty }) => isEmpty))
-    throw new Error(whyNoDatabase(stores) ?? (stores.problems.join("; ") || "the database has no tables yet"))
+  if (stores.databases.every(({ isEmpty }) => isEmpty)) {
+    const problem = whyNoDatabase(stores) ?? stores.problems.join("; ")
+    if (problem !== "") throw new Error(problem)
+    const because = "the database has no tables yet"
+    context.report(because)
+    return { kind: "failed", because, isEmpty: true }
+  }
   requireRedirectable(job.instance, stores)
   const databases = stores.databases.map(({ engine, name, location }) => ({ engine, name, location }))
-  return { ...(await tryOnCopies(job, stores, context)), databases }
+  return { kind: "tried", ...(await tryOnCopies(job, stores, context)), databases }
 }
 
 /** Throws if the release command would not be led to the copies. */

@@ -4,6 +4,7 @@ import { applicationBehind } from "./forwarded-paths.ts"
 import { imageOf, isImage, isStatic, type Plan, type ProcessType, union } from "./plan.ts"
 import { isHealthRoute } from "./routes.ts"
 import { buildText, commandText, startText } from "./shell-text.ts"
+import { accessLines } from "./sign-in.ts"
 import { sourceOfValue } from "./sources.ts"
 import { declarationsOf, withoutDeclaredVariables } from "./variables/declarations.ts"
 
@@ -181,6 +182,7 @@ function exploreLines({ explore }: Described): Lines {
   const lines = [
     list("services", explore.services, "disposable servers"),
     ...section("env", entryLines(explore.env)),
+    ...accessLines(explore),
   ].filter(Boolean)
   return lines.length === 0
     ? [`explore: true   ${comment}`]

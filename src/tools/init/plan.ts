@@ -69,7 +69,7 @@ export type Plan = {
   readonly isFrontend?: boolean | undefined
   readonly paths?: readonly ForwardedPath[] | undefined
   /** The stand-ins with which it can be explored. */
-  readonly explore?: Pick<ExplorePolicy, "services" | "env"> | undefined
+  readonly explore?: Pick<ExplorePolicy, "services" | "env" | "account" | "seed"> | undefined
   /** The folders of the repository's applications that it does not include. */
   readonly otherApplications?: readonly string[] | undefined
   /** The parts of the product that it does not run, each as a clause. */

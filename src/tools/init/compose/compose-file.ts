@@ -9,6 +9,7 @@ import {
   type Settings,
   section,
 } from "../pipeline-file.ts"
+import { type Access, accessLines } from "../sign-in.ts"
 import type { Configuration } from "./configuration.ts"
 import type { Proposal } from "./proposal.ts"
 import type { Sizing } from "./sizing.ts"
@@ -21,7 +22,7 @@ export type Layout = Pick<Settings, "app" | "host" | "notify" | "test" | "ports"
   /** Whether a migration can be tried on a copy of the data. */
   readonly copiesData: boolean
   readonly explore?:
-    | { readonly env: Readonly<Record<string, string>>; readonly services: readonly string[] }
+    | (Access & { readonly env: Readonly<Record<string, string>>; readonly services: readonly string[] })
     | undefined
 }
 
@@ -90,6 +91,7 @@ export function composeFileText(proposal: Proposal, layout: Layout): string {
             `url: ${host ? `https://${host}` : `http://localhost:${ports[1]}`}`,
             explore.services.length > 0 && `services: ${inOneLine(explore.services)}`,
             ...section("env", Object.entries(explore.env).map(entryLine), "stand-ins for the configuration"),
+            ...accessLines(explore),
           ]
         : [],
       "a browser uses each release on an empty database, and compares it with the previous one",

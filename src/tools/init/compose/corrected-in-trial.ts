@@ -6,7 +6,7 @@ import { isApi } from "../trial/choice.ts"
 import { isExplorable } from "../trial/judge-site.ts"
 import { fails, type Verdict } from "../verdict.ts"
 import { correctionOf, withObservations } from "./corrections.ts"
-import { type Draft, draftOf, type Setting } from "./draft.ts"
+import { type Draft, draftOf, type Seen, type Setting } from "./draft.ts"
 import { type Circumstances, judgeProduct } from "./judge-product.ts"
 import type { ProductTrials } from "./product-trials.ts"
 import type { Proposal } from "./proposal.ts"
@@ -18,6 +18,7 @@ export type Outcome = {
   readonly proposal: Proposal
   readonly draft: Draft
   readonly verdict: Verdict | undefined
+  readonly seen?: Seen
 }
 
 const maxRuns = 7
@@ -58,11 +59,16 @@ export async function correctedInTrial(
     // The file that is written allows only one copy then.
     const verdict = judgeProduct({ ...run, needsToRunAlone: false }, circumstances)
     const observed = withObservations(proposal, run, options.copies === undefined)
-    const seen = { memory: run.failure ? undefined : run.memory, explores: canExplore(run, verdict, options) }
+    const seen = {
+      memory: run.failure ? undefined : run.memory,
+      explores: canExplore(run, verdict, options),
+      signIn: typeof run.recording === "object" ? run.recording.signIn : undefined,
+    }
     const outcome = {
       proposal: observed,
       draft: draftOf(observed, setting, seen),
       verdict,
+      seen,
       reach: reachOf(run, verdict),
     }
     const best = beforeGuess && beforeGuess.reach >= outcome.reach ? beforeGuess : outcome

@@ -9,6 +9,7 @@ import type { Settings } from "../pipeline-file.ts"
 import { productionValues } from "../production-env.ts"
 import type { Project } from "../project.ts"
 import { copiesQuestion, type Questions } from "../questions.ts"
+import { askForAccess, explorationRemark } from "../sign-in.ts"
 import { triedWith } from "../trial/choice.ts"
 import { fails, type Verdict } from "../verdict.ts"
 import { linesOf, needsOf } from "./configuration.ts"
@@ -62,7 +63,10 @@ export async function describeProduct(
     replies = { ...replies, answers: { ...replies.answers, copies } }
   if (questions.hasTerminal) replies = await review(replies, proposeFor)
   const first = proposeFor(replies)
-  const { proposal, draft, verdict } = await tried(first, place, { ...options, ...replies.answers })
+  const outcome = await tried(first, place, { ...options, ...replies.answers })
+  const { proposal, verdict, seen } = outcome
+  const access = seen?.explores ? await askForAccess(seen.signIn, options) : undefined
+  const draft = access ? draftOf(proposal, first.setting, seen, access) : outcome.draft
   const table = tableOf(proposal, first.services, draft.policy, draft.configuration)
   const isKnown =
     questions.hasTerminal &&
@@ -73,7 +77,7 @@ export async function describeProduct(
   return {
     ...{ app, verdict, file: draft.file, by: candidate.files.join(" and ") },
     choices: isKnown ? [] : [...questions.choices, "", ...table, changing, ""],
-    remarks: remarksOn(proposal, draft),
+    remarks: remarksOn(proposal, draft, explorationRemark(seen?.signIn, access)),
     notes: [
       ...(draft.policy && verdict?.kind !== "fails" ? draft.warnings : []),
       ...[...(draft.configuration?.routes ?? [])].flatMap(([service, { path }]) =>
@@ -111,7 +115,7 @@ async function tried(
   })
 }
 
-function remarksOn(proposal: Proposal, draft: Draft): readonly string[] {
+function remarksOn(proposal: Proposal, draft: Draft, exploration: string): readonly string[] {
   if (!draft.policy) return []
   const { policy, configuration } = draft
   const hosts = policy.regions.at(-1)?.hosts ?? []
@@ -120,7 +124,7 @@ function remarksOn(proposal: Proposal, draft: Draft): readonly string[] {
       (policy.releaseCommand?.copy
         ? "Each migration is first tried on a copy of the data, and a snapshot from before it stays on the server for 7 days. To turn that off, remove release.copy."
         : `Migrations get no trial and no snapshot, because ${draft.copiesData ? "there is no room for a second copy, or it serves no HTTP" : "only PostgreSQL and SQLite can be copied"}.`),
-    policy.explore && "A browser will explore each release.",
+    policy.explore && exploration,
     hosts.length > 1 && `Point ${hosts.join(" and ")} at the server.`,
     configuration.values.length > 0 &&
       policy.run.services?.length &&

@@ -1,9 +1,12 @@
 // Turns a proposal into the text of immunity.yaml and the values that go with it.
+
 import { readPolicy } from "../../../config/read-policy.ts"
+import type { Recording } from "../../../core/exploration/run.ts"
 import type { Policy } from "../../../core/model/policy.ts"
 import type { CommitFiles } from "../../../ports/source.ts"
 import { familyOf } from "../../../preflight/throwaway/declared-services.ts"
 import type { Project } from "../project.ts"
+import type { Access } from "../sign-in.ts"
 import { ownAddressOf } from "../variables/own-address.ts"
 import { randomSecret } from "../variables/settings.ts"
 import { composeFileText, type Layout } from "./compose-file.ts"
@@ -13,6 +16,12 @@ import type { ProductRun } from "./run-product.ts"
 import type { Service } from "./services.ts"
 import { sizingFor, usualContainer } from "./sizing.ts"
 import type { Circumstances } from "./values.ts"
+
+/** What a trial has shown. `signIn` is absent if no browser has used the product. */
+export type Seen = Pick<ProductRun, "memory"> & {
+  readonly explores?: boolean
+  readonly signIn?: Recording["signIn"] | undefined
+}
 
 export type Setting = Pick<Layout, "app" | "host" | "notify" | "test" | "ports" | "root"> &
   Pick<Circumstances, "given" | "generate"> & {
@@ -34,11 +43,7 @@ export type Draft = { readonly file: string; readonly url: string } & (
 )
 
 /** `memory`: as a trial has measured it. */
-export function draftOf(
-  proposal: Proposal,
-  setting: Setting,
-  seen: Pick<ProductRun, "memory"> & { readonly explores?: boolean } = {},
-): Draft {
+export function draftOf(proposal: Proposal, setting: Setting, seen: Seen = {}, access?: Access): Draft {
   const { project, services, files, given, generate } = setting
   const address = ownAddressOf(setting.host, setting.ports[1])
   const count = (role: string): number =>
@@ -87,6 +92,7 @@ export function draftOf(
         ]),
       ),
       services: servers,
+      ...access,
     }
   }
 }

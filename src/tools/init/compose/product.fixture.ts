@@ -4,13 +4,15 @@ import type { CommitFiles } from "../../../ports/source.ts"
 import { projectOf } from "../detect.fixture.ts"
 import type { Project } from "../project.ts"
 import type { Answers } from "../questions.ts"
+import type { Access } from "../sign-in.ts"
 import { draftOf, type Setting } from "./draft.ts"
 import { propose } from "./propose.ts"
 import { textsOf } from "./values.ts"
 
 export type Files = Parameters<typeof projectOf>[0]
 
-export type Choices = Answers & Partial<Pick<Setting, "given" | "memory">> & { readonly explores?: boolean }
+export type Choices = Answers &
+  Partial<Pick<Setting, "given" | "memory">> & { readonly explores?: boolean; readonly access?: Access }
 
 export const nodeImage = 'FROM node:24\nWORKDIR /app\nCOPY . .\nCMD ["node", "server.js"]'
 
@@ -28,7 +30,7 @@ export function proposalFor(
   choices: Choices = {},
   paths: readonly string[] = ["compose.yaml"],
 ) {
-  const { given = {}, memory = 8 * 1024 ** 3, explores = false, ...flags } = choices
+  const { given = {}, memory = 8 * 1024 ** 3, explores = false, access, ...flags } = choices
   const answers = { host: "shop.example.com", ...flags }
   const files: CommitFiles = {
     folder: "",
@@ -42,7 +44,7 @@ export function proposalFor(
     ...{ project, files, services, given, memory },
     generate: ({ name }) => `generated-${name}`,
   }
-  const draft = draftOf(proposal, setting, { explores })
+  const draft = draftOf(proposal, setting, { explores }, access)
   if (!draft.policy) throw new Error(draft.problems.join("\n"))
   const values = textsOf(draft.configuration.values)
   return { ...draft, project, proposal, services, values, written: parse(draft.file) }

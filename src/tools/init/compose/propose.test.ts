@@ -47,6 +47,16 @@ describe("roles", () => {
     expect(proposed({ web }, files, flags).written.regions.at(-1).strategy).toBe(strategy)
   })
 
+  it("tries the migrations at the start of a single copy, without a bridge that would start a second", () => {
+    const { written } = proposed({ web, db: postgres }, {}, { copies: "1", release: "start" })
+    expect(written.release).toEqual({ atStart: true, copy: true })
+  })
+
+  it("writes the account that the owner has given for the browser", () => {
+    const access = { account: { username: "ana", password: "0123" }, seed: "node seed.js" }
+    expect(proposed({ web }, {}, { explores: true, access }).policy.explore).toMatchObject(access)
+  })
+
   it("builds a published image of the repository from its Dockerfile, but no other", () => {
     const { services } = proposed({
       web: { image: "ghcr.io/team/shop:${TAG}", ports: [3000] },

@@ -8,6 +8,7 @@ import type { InitOptions } from "../description.ts"
 import { isImage, type Plan } from "../plan.ts"
 import { progress } from "../progress.ts"
 import { askChoice } from "../questions.ts"
+import { askForAccess, explorationRemark } from "../sign-in.ts"
 import { catalogOf, variableNamed } from "../variables/catalog.ts"
 import { productionValue } from "../variables/checklist.ts"
 import { scopeOf } from "../variables/configuration.ts"
@@ -60,10 +61,14 @@ export async function chooseByTrial(first: Plan, place: Place, options: InitOpti
       (place.existing
         ? name in place.existing.values
         : productionValue(variableNamed(catalog, name), place.address) !== undefined)
+    const { explore } = result.plan
+    const signIn = result.exploration?.recording?.signIn
+    const access = explore && !place.existing ? await askForAccess(signIn, options) : undefined
+    const remark = access ? explorationRemark(signIn, access) : result.exploration?.remark
     return {
-      plan: { ...result.plan, doubts: [] },
+      plan: { ...result.plan, doubts: [], explore: explore && { ...explore, ...access } },
       verdict: verdictOf(result, isProvided, await isApi(result.site?.front, options)),
-      remarks: result.exploration ? [result.exploration.remark] : [],
+      remarks: remark === undefined ? [] : [remark],
     }
   })
 }

@@ -3,6 +3,7 @@ import { type Built, explorationSpec } from "../../../core/exploration/spec.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { ReleaseBrowser, type ReleaseBrowserOptions } from "../../../preflight/exploration/release-browser.ts"
 import type { Plan } from "../plan.ts"
+import { explorationRemark } from "../sign-in.ts"
 import { externalUses } from "../variables/declarations.ts"
 import { isExplorable } from "./judge-site.ts"
 import type { Exploration } from "./trial-state.ts"
@@ -47,11 +48,10 @@ export async function tryExploration(
     if (!isExplorable(recording))
       return { ...disabled("its first page has no link, button or form"), recording }
     const reach = `it ${signIn === "succeeded" ? "signed in, " : ""}opened ${pages} ${pages === 1 ? "page" : "pages"} and submitted ${submittedForms} ${submittedForms === 1 ? "form" : "forms"}`
-    const advice = signIn === "failed" ? " It could not sign in: set explore.seed and explore.account." : ""
     return {
       works: true,
       recording,
-      remark: `A browser will explore each release. In a short trial, ${reach}.${advice}`,
+      remark: `${explorationRemark(signIn)} In a short trial, ${reach}.`,
     }
   } catch (error) {
     return disabled(errorText(error))

@@ -78,7 +78,7 @@ export const historyMutants: readonly Mutant[] = [
       { scenario: "a later commit carries a hotfix" },
     ],
     "defaults: an undeclared migration is taken to be compatible": [
-      "policy.migrations === undefined &&",
+      "!declaresMigrations(rollout.policy) &&",
       "false &&",
       { scenario: "errors follow an undeclared migration" },
     ],

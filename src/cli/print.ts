@@ -53,6 +53,7 @@ export function printApp(app: AppView): void {
     line(`  ${state === "failed" ? "!" : "-"} ${region}: ${sentence}`)
   for (const { region, sentence } of app.schedules ?? []) line(`  - ${region}: ${sentence}`)
   if (app.checks) line(`  required checks: ${app.checks.join(", ")}`)
+  if (app.rollback) line(`  rollback: ${app.rollback.sentence}`)
   if (app.backup) line(`  backup: ${app.backup.sentence}`)
   if (app.cost) line(`  cost: ${app.cost}`)
   for (const { drill } of app.regions)

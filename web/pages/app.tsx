@@ -115,6 +115,7 @@ function Notices({ app, now }: { readonly app: AppView; readonly now: number }):
           {app.behind === undefined && <UnlockForm app={app.app} lock={lock} />}
         </section>
       ))}
+      {app.rollback && <p class="notice">Rollback: {app.rollback.sentence}.</p>}
       {app.backup && <p class="notice">Backup: {app.backup.sentence}.</p>}
       {drill && <p class="notice busy">{drill.sentence}.</p>}
     </>

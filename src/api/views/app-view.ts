@@ -18,6 +18,7 @@ import { terminal } from "../../core/state/rollout.ts"
 import { blockOf, releaseOf } from "../../core/state/soundness.ts"
 import { crashLoopOf, webSize } from "../../core/status/crash-loops.ts"
 import { lastDrill } from "../../core/status/idle.ts"
+import { rollbackOutlook } from "../../core/status/rollback-outlook.ts"
 import { regionRoute } from "../../core/wanted/routes.ts"
 import type { AppSummary, AppView, CommitView, LockView, RegionView, Tone } from "../contract/views.ts"
 import { costNow } from "./cost.ts"
@@ -43,6 +44,8 @@ export function appView(
   const summary = appSummary(app, conditions, at)
   const services = serviceViews({ app, conditions, at })
   const schedules = scheduleViews(app, at)
+  // The status itself then says that nothing is rolled back.
+  const isSuspended = ofKind(conditions, "kill-switch").length > 0
   return {
     ...summary,
     ...(services.length > 0 && { services }),
@@ -58,6 +61,7 @@ export function appView(
     paused: pausedBecause(app),
     behind: app.ahead && whyBehind(app.ahead),
     resume: resumeView(app),
+    rollback: isSuspended || app.removed || app.source.preview ? undefined : rollbackOutlook(app, at),
     cost: costNow(app),
     drill: drillView(app),
     drills: drillViews(app),

@@ -3,9 +3,15 @@ import type { RegionName } from "../model/ids.ts"
 import type { Action, Autonomy, EarnedAction, Policy } from "../model/policy.ts"
 import type { Rollout } from "../state/rollout.ts"
 
+/** The part of a rollout that is known before it exists. */
+export type Deployment = Pick<Rollout, "policy" | "region" | "purpose">
+
 /** The autonomy of an action in a rollout. A bisection test has no traffic, so it needs no approval. */
-export const autonomyOf = (draft: Draft, { policy, region, purpose }: Rollout, action: Action): Autonomy =>
-  purpose === "bisect" ? "auto" : autonomyFor(policy, region, action, draft.state.earned)
+export const autonomyOf = (
+  draft: Draft,
+  { policy, region, purpose }: Deployment,
+  action: Action,
+): Autonomy => (purpose === "bisect" ? "auto" : autonomyFor(policy, region, action, draft.state.earned))
 
 /** Whether an action needs approval. Holding, extending and earned actions do not. */
 export function autonomyFor(

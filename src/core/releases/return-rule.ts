@@ -1,6 +1,7 @@
 import { commitOf, replacedSecrets } from "../model/configuration.ts"
 import { type ReleaseId, shortCommit } from "../model/ids.ts"
 import type { Compatibility } from "../model/migration-trial.ts"
+import type { Policy } from "../model/policy.ts"
 import type { Application, Closure } from "../state/application.ts"
 import { builtAtOf } from "../state/newest-release.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -82,6 +83,10 @@ const checks: Readonly<Record<ObstacleKind, Check>> = {
     ),
 }
 
+/** Whether the owner marks the migrations that break older releases, so that no trial has to vouch for the others. */
+export const declaresMigrations = ({ migrations, rollback }: Policy): boolean =>
+  migrations !== undefined || rollback.irreversible.length > 0
+
 function whyDataMayNotFit(app: Application, older: Rollout, later: readonly Rollout[]): string | undefined {
   // A baseline that still has its share of a rollout is writing to the data anyway.
   if (app.regions.some(({ stable, weights }) => stable === older.number && weights[stable])) return undefined
@@ -89,8 +94,7 @@ function whyDataMayNotFit(app: Application, older: Rollout, later: readonly Roll
     (rollout) =>
       rollout.releaseCommand !== undefined &&
       commitOf(rollout.release) !== commitOf(older.release) &&
-      rollout.policy.migrations === undefined &&
-      rollout.policy.rollback.irreversible.length === 0 &&
+      !declaresMigrations(rollout.policy) &&
       !isShownToFit(app, rollout, older),
   )
   const evidence = migration?.migrationTrial

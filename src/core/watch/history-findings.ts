@@ -40,7 +40,10 @@ function reportOf(rollout: Rollout, assessment: Assessment): Report | undefined 
 }
 
 /** The decision table's action for a symptom that the release is proven to cause. */
-export function actionForHarm({ policy }: Rollout, severity: Finding["severity"] = "failure"): Action {
+export function actionForHarm(
+  { policy }: Pick<Rollout, "policy">,
+  severity: Finding["severity"] = "failure",
+): Action {
   const { verdicts } = judgementOf(historyName, reportWith({ strength: "proven", severity, because: "" }), [])
   return actionFor(policy.decisions, verdicts).action
 }

@@ -1,5 +1,5 @@
 import { serverFaultIn } from "../conditions/server-fault.ts"
-import { autonomyOf } from "../decision/autonomy.ts"
+import { autonomyOf, type Deployment } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { isLeaving } from "../instances/traffic.ts"
 import { fallbackPool, obstacleToRestore } from "../rollout/rollback.ts"
@@ -22,7 +22,7 @@ export const obstacleToRollback = (draft: Draft, rollout: Rollout): string | und
     : whyPreviousMayNotServe(draft, rollout))
 
 /** Why Immunity may not roll a live release back automatically, regardless of whether the previous one runs. */
-function obstacleToLateAction(draft: Draft, rollout: Rollout): string | undefined {
+export function obstacleToLateAction(draft: Draft, rollout: Deployment): string | undefined {
   if (actionForHarm(rollout) !== "rollback") return "the decision table does not roll back for `history`"
   if (autonomyOf(draft, rollout, "rollback") !== "auto") return "autonomy.rollback is not auto"
   if (draft.state.releaseJob) return "a release command is running"

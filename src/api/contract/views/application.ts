@@ -136,6 +136,8 @@ export const AppView = Type.Object({
   ),
   /** Conditions that do not stop instances, each with its fix. */
   warnings: Type.Optional(Type.Array(Type.String())),
+  /** Whether a bad release would be rolled back without a command. Absent before the first rollout. */
+  rollback: maybe(Type.Object({ isAutomatic: Type.Boolean(), sentence: Type.String() })),
   /** Absent if there are neither backups nor production data. `takenAt`: of the newest complete one. */
   backup: maybe(
     Type.Object({

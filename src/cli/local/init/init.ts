@@ -1,9 +1,13 @@
-import { existsSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { Value } from "typebox/value"
 import { publishedSchema } from "../../../config/published-schema.ts"
+import { readPolicy } from "../../../config/read-policy.ts"
 import { bytesOf } from "../../../config/units.ts"
 import { hostName } from "../../../config/values.ts"
+import { decodeText } from "../../../core/model/decode-text.ts"
+import { type RollbackOutlook, rollbackOutlookOf } from "../../../core/status/rollback-outlook.ts"
 import { alertTargets } from "../../../installation/alert-channels.ts"
+import { workingFiles } from "../../../lib/commit-files.ts"
 import { dataDir } from "../../../lib/data-folder.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 import { hasTerminal, safe } from "../../../lib/terminal.ts"
@@ -49,12 +53,14 @@ export async function init(flags: Options): Promise<void> {
   const { app, verdict, remarks, notes, configuration, needs } = report
   const provided = provideConfiguration(configuration, !flags.check)
   if (flags.check && verdict?.kind !== "works") process.exitCode = exit.undecided
-  if (flags.json) return void process.stdout.write(`${JSON.stringify(jsonOf(report))}\n`)
+  const rollback = outlookOfFile()
+  if (flags.json) return void process.stdout.write(`${JSON.stringify({ ...jsonOf(report), rollback })}\n`)
   print([
     ...("file" in report ? headOf(report as Description) : []),
     ...(verdict ? verdictLines(verdict) : []),
     ...notes.map((note) => `! ${note}`),
     ...remarks,
+    ...(rollback ? [`Rollback: ${rollback.sentence}.`] : []),
     ...provided,
   ])
   if (server && verdict?.kind === "works") await deploy(report, server)
@@ -77,6 +83,13 @@ async function create(options: InitOptions): Promise<Description> {
   writeFileSync("immunity.yaml", `# yaml-language-server: $schema=${schemaFile}\n${description.file}`)
   writeFileSync(schemaFile, `${JSON.stringify(publishedSchema())}\n`)
   return description
+}
+
+/** Undefined if the file is invalid, which the verdict explains. */
+function outlookOfFile(): RollbackOutlook | undefined {
+  const file = "immunity.yaml"
+  const read = readPolicy(decodeText(readFileSync(file)), { file, files: () => workingFiles(file) })
+  return "problems" in read ? undefined : rollbackOutlookOf(read.policy)
 }
 
 const headOf = ({ by, choices }: Description): readonly string[] => [

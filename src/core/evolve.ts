@@ -402,7 +402,7 @@ function happened(app: Application, recorded: Recorded): Application {
     case "instance-crashed":
       return evolveDrill(crashed(app, event, at), recorded)
     case "crashes-excused":
-      return inPool(app, event.rollout, (pool) => withCrashesExcused(pool, at))
+      return inPool(app, event.rollout, (pool) => withCrashesExcused(pool, event.blame, at))
     case "instance-modified":
       return inInstance(app, event, (instance) =>
         event.stays

@@ -89,6 +89,11 @@ export const cases: Readonly<Record<string, Case>> = {
         kind === "job" ? crash : undefined,
     ["worker"],
   ),
+  "outage that crashes the web process": passing(
+    () =>
+      ({ kind }) =>
+        kind === "job" ? undefined : crash,
+  ),
   "outage of a new dependency": passing(() => outage(({ isNew }) => isNew)),
   "flaky dependency": passing(() => {
     const rate = between(0.05, 0.6)

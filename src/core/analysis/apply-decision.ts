@@ -31,7 +31,7 @@ export function applyDecision(draft: Draft, check: Check, { decision, isDue }: O
   switch (decision.action) {
     case "rollback":
     case "halt":
-      return stop(draft, rollout, decision)
+      return failsAloneInOutage(draft, rollout) ? undefined : stop(draft, rollout, decision)
     case "hold":
       return holdRollout(draft, rollout, holdFor(draft, check, decision.because))
     case "extend":
@@ -44,6 +44,10 @@ export function applyDecision(draft: Draft, check: Check, { decision, isDue }: O
       return unreachable(decision.action)
   }
 }
+
+/** Without a baseline, only fixed limits judge a release, and an outage that an experiment has shown exceeds them. */
+const failsAloneInOutage = (draft: Draft, { suspicion, region, from = 0 }: Rollout): boolean =>
+  suspicion?.step === "reported" && suspicion.cause === "external" && !draft.region(region)?.weights[from]
 
 /** Whether a decision is only recorded. Holding and extending delay an advance, so they follow its setting. */
 const isDryRun = (draft: Draft, rollout: Rollout, { action }: Decision): boolean =>

@@ -36,8 +36,8 @@ export type Subject =
   | { readonly kind: "server-unreachable"; readonly server: ServerName; readonly isUsed: boolean }
   | { readonly kind: "router-degraded"; readonly server: ServerName }
   | { readonly kind: "engine-unreachable"; readonly server: ServerName }
-  // Unlike `disk-full`, which only keeps new work from starting, this means that writes fail.
-  | { readonly kind: "disk-exhausted"; readonly server: ServerName }
+  // Unlike `disk-full`, which only keeps new work from starting, this means that writes fail, or did until `endedAt`.
+  | { readonly kind: "disk-exhausted"; readonly server: ServerName; readonly endedAt?: Instant }
   | { readonly kind: "server-overloaded"; readonly server: ServerName }
   | { readonly kind: "fence-failed"; readonly server: ServerName }
   | { readonly kind: "routes-unknown"; readonly server: ServerName }
@@ -113,6 +113,8 @@ export function isProblem(condition: Condition): boolean {
       return false
     case "server-unreachable":
       return condition.isUsed
+    case "disk-exhausted":
+      return condition.endedAt === undefined
     case "intervention":
       return condition.level !== "note"
     case "start-failed":

@@ -6,7 +6,7 @@ import type { Limits } from "../state/limits.ts"
 import { type Condition, ofKind } from "./condition.ts"
 
 /** A `Draft` is one. */
-type Moment = { readonly state: Application; readonly at: Instant; readonly limits?: Limits }
+export type Moment = { readonly state: Application; readonly at: Instant; readonly limits?: Limits }
 
 /** The time that the replacements of lost instances get to start and to warm up. */
 const lossExplainsFor: Duration = 2 * 60_000
@@ -21,10 +21,10 @@ export function serverFaultIn(moment: Moment, name: RegionName): string | undefi
   const restarted = servicesOf(state, name).find(
     ({ report }) => at - report.at < thresholds.crashes.coincidence,
   )
+  // A reboot also restarts the services, so the loss names the first cause.
+  if (loss && at - loss.at < lossExplainsFor) return `an instance has just been lost (${loss.because})`
   return (
-    ongoingServerFaultIn(moment, name) ??
-    (restarted && `the service ${restarted.name} has only just started`) ??
-    (loss && at - loss.at < lossExplainsFor ? `an instance has just been lost: ${loss.because}` : undefined)
+    ongoingServerFaultIn(moment, name) ?? (restarted && `the service ${restarted.name} has only just started`)
   )
 }
 

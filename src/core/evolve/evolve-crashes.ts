@@ -1,4 +1,4 @@
-import type { CrashRecord } from "../model/crash-record.ts"
+import type { Blame, CrashRecord } from "../model/crash-record.ts"
 import { mapValues } from "../model/map-values.ts"
 import { thresholds } from "../model/thresholds.ts"
 import type { Instant } from "../model/time.ts"
@@ -80,8 +80,18 @@ function withCrash(
   }
 }
 
-export const withCrashesExcused = (pool: Rollout, at: Instant): Rollout =>
-  inRecords(pool, (record) => ({ ...withoutRecentRounds(record, at), series: undefined }))
+export const withCrashesExcused = (pool: Rollout, blame: Blame, at: Instant): Rollout =>
+  inRecords(pool, (record) => {
+    const { series, latest, count } = record
+    if (!series || at - latest.at >= coincidence) return record
+    const uncounted = blame === "server" && at - series.since < coincidence ? series.crashes : 0
+    return {
+      ...withoutRecentRounds(record, at),
+      count: count - uncounted,
+      latest: { ...latest, blame },
+      series: undefined,
+    }
+  })
 
 export const withCrashesForgotten = (pool: Rollout): Rollout =>
   inRecords(pool, (record) => ({ ...record, count: 0, series: undefined }))

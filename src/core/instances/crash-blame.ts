@@ -7,11 +7,15 @@ import type { Instance, Region } from "../state/application.ts"
 import { isOrderly, lastRunOf } from "../state/crashes.ts"
 import type { Exit } from "../state/events.ts"
 import { wantedPools } from "../state/places.ts"
-import { typeOf, web } from "../state/process-types.ts"
+import { sizeOf, typeOf, web } from "../state/process-types.ts"
 import { cannotStart } from "../state/restarts.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { instancesOf } from "./pool-sizes.ts"
 
 const { coincidence } = thresholds.crashes
+
+/** The time for which an outage that an experiment has shown is assumed to last. */
+const outageLastsFor: Duration = 30 * 60_000
 
 /** A worker that ends sooner has done no work. */
 const shortestShift: Duration = 10_000
@@ -45,7 +49,7 @@ export function excuseCrashes(draft: Draft, region: Region): void {
       ({ series, latest }) => series && draft.at - latest.at < coincidence,
     )
     const cause = pool && isBlamed && outsideCause(draft, region, pool)
-    if (cause) draft.conclude({ type: "crashes-excused", rollout: number }, cause.because)
+    if (cause) draft.conclude({ type: "crashes-excused", rollout: number, blame: cause.blame }, cause.because)
   }
 }
 
@@ -81,7 +85,17 @@ function outsideCause(draft: Draft, region: Region, pool: Rollout): OutsideCause
   )
   const isKeptAndDown =
     region.stable === pool.number && region.kept.includes(previous.number) && cannotStart(previous, web)
-  return hasJustCrashed || isKeptAndDown
+  return hasJustCrashed || isKeptAndDown || hasStoppedInLoop(draft, region, pool, previous)
     ? { blame: "shared", because: "the previous release crashes too" }
     : undefined
 }
+
+/** Whether the previous release was in a crash loop when an experiment last ran it. It cannot show more while it is stopped. */
+const hasStoppedInLoop = ({ at }: Draft, region: Region, pool: Rollout, previous: Rollout): boolean =>
+  Object.entries(previous.crashes ?? {}).some(
+    ([type, { consecutive, latest }]) =>
+      consecutive > sizeOf(previous, type) &&
+      latest.at > (pool.experiments?.[0] ?? at) &&
+      at - latest.at < outageLastsFor &&
+      instancesOf(region, previous, type).length === 0,
+  )

@@ -536,7 +536,7 @@ export type Event =
       readonly blame?: Blame
     }
   /** A cause outside the release has become known just after its latest crashes. */
-  | { readonly type: "crashes-excused"; readonly rollout: RolloutNumber }
+  | { readonly type: "crashes-excused"; readonly rollout: RolloutNumber; readonly blame: Blame }
   | {
       readonly type: "instance-modified"
       readonly region: RegionName

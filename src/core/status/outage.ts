@@ -91,10 +91,13 @@ export function outage(situation: Situation): Description | undefined {
   )
   const lacksService = app.services?.some((one) => one.region === first.name && isDown(app, one))
   const fault = serverFaultOf(situation, first.name)
+  const remedy = fault
+    ? "The start is retried automatically."
+    : "Fix this problem, or push a commit to build and deploy a new release."
   return {
     sentence: `Outage in ${regions.join(", ")}${fault ? `, because ${fault}` : ""}.${crashLoop ? ` ${crashLoop.sentence}` : ""}`,
     action: cause
-      ? `Instances cannot start: ${clause(cause.message)}. ${lacksService ? "They start when the region's services are ready." : "Fix this problem, or push a commit to build and deploy a new release."}`
+      ? `Instances cannot start: ${clause(cause.message)}. ${lacksService ? "They start when the region's services are ready." : remedy}`
       : (crashLoop?.action ?? describeRepair(situation, first)),
     hint: fault ? undefined : recentChange(situation, first),
     rollout: first.stable,

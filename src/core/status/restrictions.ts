@@ -1,5 +1,5 @@
 import { locksRegion } from "../conditions/blockers.ts"
-import { ofKind } from "../conditions/condition.ts"
+import { isProblem, ofKind } from "../conditions/condition.ts"
 import { rollbackLabel } from "../external/describe.ts"
 import { canRollBack, lockedAnalysis } from "../external/rollback.ts"
 import { commitOf } from "../model/configuration.ts"
@@ -216,5 +216,5 @@ export const diskFull = ({ app, conditions }: Situation): readonly Description[]
   ofKind(conditions, "disk-full").map(({ message }) => ({
     sentence: `New builds and rollouts cannot start; ${inProduction(app)}.`,
     action: `The cause: ${clause(message)}.`,
-    reminder: `Also, ${clause(message)}.`,
+    reminder: ofKind(conditions, "disk-exhausted").some(isProblem) ? undefined : `Also, ${clause(message)}.`,
   }))

@@ -1,4 +1,4 @@
-import { ofKind } from "../conditions/condition.ts"
+import { isProblem, ofKind } from "../conditions/condition.ts"
 import { serverFaultIn, serverFaultsAmong } from "../conditions/server-fault.ts"
 import type { RegionName } from "../model/ids.ts"
 import { type Description, type Situation, withReminder } from "./description.ts"
@@ -8,14 +8,16 @@ export const serverFaultOf = ({ app, conditions, at }: Situation, region: Region
   serverFaultIn({ state: app, at, limits: { serverFaults: serverFaultsAmong(conditions) } }, region)
 
 export const exhaustedDisks = ({ conditions }: Situation): readonly Description[] =>
-  ofKind(conditions, "disk-exhausted").map((condition) =>
-    withReminder({
-      sentence: `The disk of server ${condition.server} is full, so the application and its databases cannot write.`,
-      action:
-        "Free some space on it; docs/operate/capacity-and-cost.md lists what Immunity keeps there. Failures do not count against the release until then.",
-      explains: condition,
-    }),
-  )
+  ofKind(conditions, "disk-exhausted")
+    .filter(isProblem)
+    .map((condition) =>
+      withReminder({
+        sentence: `The disk of server ${condition.server} is full, so the application and its databases cannot write.`,
+        action:
+          "Free some space on it; docs/operate/capacity-and-cost.md lists what Immunity keeps there. Failures do not count against the release until then.",
+        explains: condition,
+      }),
+    )
 
 /** Follows the description of a region's failures, instead of the advice to roll its release back. */
 export function serverCause(situation: Situation, region: RegionName): Description | undefined {

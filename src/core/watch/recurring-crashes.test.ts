@@ -301,6 +301,7 @@ describe("a good release stays", () => {
     const world = promoted(withDatabase(watched()))
     world.turn(2 * minute)
     outage(world, 10 * minute, "it exited")
+    expect(world.state.rollouts[2]?.crashes?.web?.latest.blame).toBe("server")
     expect(world.state.rollouts[2]?.crashes?.worker).toMatchObject({ count: 0, latest: { blame: "server" } })
     expect(outcome(world)).toEqual(["b2", 0])
   })

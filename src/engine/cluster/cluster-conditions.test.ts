@@ -1,4 +1,5 @@
 import { expect, it } from "vitest"
+import { isProblem, ofKind } from "../../core/conditions/condition.ts"
 import type { UnkeptFiles } from "../../core/model/unkept-files.ts"
 import type { RouteSpec } from "../../core/state/effects.ts"
 import { reviewAlerts } from "../../core/status/alerts.ts"
@@ -73,4 +74,19 @@ it("asks for action and raises an alert while users' files are in a private laye
   ])
   expect(statusWith({ ...report, copy: { folder: "/copy" } }).action).toContain("/copy on server local")
   expect(statusWith({ ...report, app: "shop" }).name).toBe("Healthy")
+})
+
+it("a full disk is a problem until there is space, and explains failures for another minute", () => {
+  const { state } = served()
+  const conditions = new ConditionSet()
+  const seen = [
+    [0, 0],
+    [10, 1e10],
+    [70, 1e10],
+    [90, 1e10],
+  ].map(([second = 0, diskFree = 0]) => {
+    recordServerConditions(conditions, state, clusterWith({ at: second * 1_000, diskFree }), new Map())
+    return ofKind(conditions.all, "disk-exhausted").map(isProblem)
+  })
+  expect(seen).toEqual([[true], [false], [false], []])
 })

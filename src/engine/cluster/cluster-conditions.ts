@@ -1,5 +1,5 @@
 import { addressConditions } from "../../core/conditions/addresses.ts"
-import { type Condition, labelOf } from "../../core/conditions/condition.ts"
+import { type Condition, type ConditionOf, labelOf, ofKind } from "../../core/conditions/condition.ts"
 import { instanceInterventionConditions } from "../../core/conditions/interventions.ts"
 import { backupServer } from "../../core/model/backups.ts"
 import { isUncertified } from "../../core/model/certificate-problem.ts"
@@ -12,7 +12,7 @@ import { regionPolicy } from "../../core/state/rollout.ts"
 import { backupProblem, onServer } from "../../core/status/backups.ts"
 import { unkeptFilesCondition } from "../../core/status/unkept-files.ts"
 import { lackOfMemory } from "../../lib/free-memory.ts"
-import type { Agent } from "../../ports/agent.ts"
+import type { Agent, Observed } from "../../ports/agent.ts"
 import type { ConditionSet } from "../condition-set.ts"
 import { type ClusterView, certificateProblemsIn } from "./cluster-view.ts"
 
@@ -21,6 +21,8 @@ const usualStart: Duration = 5_000
 
 /** With fewer free bytes, a database cannot even begin its next log file. */
 const exhaustedBelow = 32 * 1024 ** 2
+/** The error rate covers the last minute, and logs that could not be written are copied afterwards. */
+const exhaustionLingers: Duration = 70_000
 
 /** Records the conditions of servers and routers after an observation. */
 export function recordServerConditions(
@@ -72,13 +74,17 @@ export function recordServerConditions(
 }
 
 function recordMachineFaults(conditions: ConditionSet, state: Application, { servers }: ClusterView): void {
+  const known = ofKind(conditions.all, "disk-exhausted", "server-overloaded")
   const found: Condition[] = []
-  for (const { server, diskFree, overload, groups } of servers.values()) {
-    const isFull = diskFree < exhaustedBelow
+  for (const observed of servers.values()) {
+    const { server, overload, groups } = observed
+    const disk = diskCondition(
+      observed,
+      ofKind(known, "disk-exhausted").find((one) => one.server === server),
+    )
     // The members of managed groups run on other machines than their agent.
-    if ((!isFull && overload === undefined) || groups || !usesServer(state, server)) continue
-    if (isFull)
-      found.push({ kind: "disk-exhausted", server, message: `the disk of server ${server} is full` })
+    if ((!disk && overload === undefined) || groups || !usesServer(state, server)) continue
+    if (disk) found.push(disk)
     if (overload !== undefined)
       found.push({
         kind: "server-overloaded",
@@ -86,12 +92,20 @@ function recordMachineFaults(conditions: ConditionSet, state: Application, { ser
         message: `server ${server} is overloaded (load ${overload})`,
       })
   }
-  conditions.clearWhere(
-    (known) =>
-      (known.kind === "disk-exhausted" || known.kind === "server-overloaded") &&
-      !found.some((one) => labelOf(one) === labelOf(known)),
-  )
+  for (const one of known) if (!found.some((other) => labelOf(other) === labelOf(one))) conditions.clear(one)
   for (const condition of found) conditions.add(condition)
+}
+
+function diskCondition(
+  { server, diskFree, at }: Observed,
+  known: ConditionOf<"disk-exhausted"> | undefined,
+): Condition | undefined {
+  const subject = { kind: "disk-exhausted", server } as const
+  if (diskFree < exhaustedBelow) return { ...subject, message: `the disk of server ${server} is full` }
+  const endedAt = known?.endedAt ?? at
+  return known && at - endedAt < exhaustionLingers
+    ? { ...subject, endedAt, message: `the disk of server ${server} was full a moment ago` }
+    : undefined
 }
 
 function recordInterventions(conditions: ConditionSet, state: Application, { servers }: ClusterView): void {

@@ -181,6 +181,16 @@ describe("nothing is announced", () => {
     expect(service.story).toEqual([])
   })
 
+  it("while the server's disk is full", () => {
+    const service = afterQuietRelease()
+    service.world.limits = { serverFaults: [{ server: "local", because: "the disk is full" }] }
+    service.log(notSent)
+    service.wait(2 * minute)
+    service.world.limits = {}
+    service.wait(2 * minute)
+    expect(service.story).toEqual([])
+  })
+
   it("during maintenance", () => {
     const service = afterQuietRelease()
     service.world.dispatch({ type: "start-maintenance", reason: "a new database" })

@@ -1,8 +1,8 @@
+import { type Moment, serverFaultIn } from "../../core/conditions/server-fault.ts"
 import { withLoggedErrors } from "../../core/judge/usage/update-record.ts"
 import type { UsageRecord } from "../../core/judge/usage/usage-record.ts"
 import { signatureOf } from "../../core/learning/log-errors.ts"
 import type { RegionName } from "../../core/model/ids.ts"
-import type { Application } from "../../core/state/application.ts"
 import { stableIn } from "../../core/state/places.ts"
 import { web } from "../../core/state/process-types.ts"
 import { recordsErrors } from "../../core/watch/new-errors.ts"
@@ -11,13 +11,14 @@ import type { LogReading } from "./process-recorder.ts"
 /** Adds a region's logged errors to its record, and the latest crash of each process of its live release. */
 export function withProcessErrors(
   before: UsageRecord,
-  app: Application,
+  moment: Moment,
   name: RegionName,
   readings: readonly LogReading[],
 ): UsageRecord {
+  const app = moment.state
   const region = app.regions.find((known) => known.name === name)
-  // Dependencies are often down during maintenance.
-  if (!region || region.maintenance) return before
+  // Dependencies are often down during maintenance, and a fault of the server has errors of its own.
+  if (!region || region.maintenance || serverFaultIn(moment, name)) return before
   let record = before
   for (const { pool, process, errors, at } of readings.filter((one) => one.region === name))
     record = withLoggedErrors(record, pool, errors, at, process === web ? {} : { process })

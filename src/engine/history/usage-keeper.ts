@@ -1,3 +1,4 @@
+import { serverFaultIn, serverFaultsAmong } from "../../core/conditions/server-fault.ts"
 import { storable, withCountedFailures, withReportedUse } from "../../core/judge/usage/update-record.ts"
 import { noUsage, type UsageRecord } from "../../core/judge/usage/usage-record.ts"
 import { type Verified, verify } from "../../core/judge/usage/verify.ts"
@@ -52,15 +53,23 @@ export class UsageKeeper {
       state.regions.map((region) => [region.name, usageIn(state, region, this.#clock.now())]),
     )
     for (const region of this.#regions.keys()) if (!wanted.get(region)) await this.#forget(region)
+    const moment = {
+      state,
+      at: this.#clock.now(),
+      limits: { serverFaults: serverFaultsAmong(this.#conditions.all) },
+    }
     for (const [region, usage] of wanted) {
       if (!usage || signal.aborted) continue
       const kept = this.#regions.get(region) ?? (await this.#load(region))
       const { uses, failed, repeated } = this.#history.traffic.uses.take(state.app, region)
-      for (const use of uses) kept.record = withReportedUse(kept.record, usage, use)
-      kept.record = withCountedFailures(kept.record, usage, failed)
+      // What fails during a fault of the server would be held against the release afterwards.
+      if (serverFaultIn(moment, region) === undefined) {
+        for (const use of uses) kept.record = withReportedUse(kept.record, usage, use)
+        kept.record = withCountedFailures(kept.record, usage, failed)
+      }
+      kept.record = withProcessErrors(kept.record, moment, region, logged)
       if (repeated && repeated.round !== kept.record.repeated?.round)
         kept.record = { ...kept.record, repeated }
-      kept.record = withProcessErrors(kept.record, state, region, logged)
       const { assessment, errors, workers } = this.#verify(region, kept, usage)
       const isRepeating = state.rollouts[assessment?.rollout ?? 0]?.repeat !== undefined
       if (

@@ -145,7 +145,12 @@ export class UsedService {
     const { world } = this
     const usage = usageIn(world.state, this.region, world.now)
     if (!usage) return
-    const logged = withProcessErrors(this.record, world.state, "prod", this.#readings.splice(0))
+    const logged = withProcessErrors(
+      this.record,
+      { state: world.state, at: world.now, limits: world.limits },
+      "prod",
+      this.#readings.splice(0),
+    )
     this.#verified = verify(logged, usage, world.now)
     const { record, assessment, errors, workers } = this.#verified
     this.record = record

@@ -61,7 +61,7 @@ describe.each([1, 2])("with %i control planes, a crash", (replicas) => {
 
   it("during a comparison still rolls back a release that fails late", async () => {
     const result = await crashDuring("comparison", { ...watchedWorld("fails-late"), replicas })
-    expect(experimentsOf(result)).toEqual(["comparison"])
+    expect(experimentsOf(result)).toEqual(["comparison", "restart", "comparison"])
     expect(result.second).toBe("rolled-back")
   })
 

@@ -49,6 +49,9 @@ export function mayTakeOver(draft: Draft, rollout: Rollout, symptom: UsageSympto
   const { suspicion, phase } = rollout
   if (!suspicion) return true
   if (!isFailure(symptom)) return false
+  // An outage that one swap has shown causes no second one, whatever else fails in it.
+  const isOutage = suspicion.step === "reported" && suspicion.cause === "external"
+  if (isOutage && servesInTurn(draft.state, rollout)) return false
   const known = suspicion.symptom
   if (known.kind === "new-error") return suspicion.step !== "swap" && !obstacleToUse(draft, rollout, symptom)
   if (suspicion.step !== "reported") return false

@@ -194,6 +194,16 @@ describe("instances as processes", () => {
     expect(lives(process.pid)).toBe(true)
   })
 
+  it("reports an instance that a reboot has ended as lost, and not as crashed", async () => {
+    await compute.start(spec("prod-1"), by, signal)
+    const file = join(dir, "agent", "run", "prod-1", "instance.json")
+    const record = JSON.parse(readFileSync(file, "utf8"))
+    await compute.stop("prod-1", 0, signal)
+    writeFileSync(file, JSON.stringify({ ...record, scope: "an earlier boot", exit: undefined }))
+    compute = open()
+    expect((await inspect("prod-1")).exit).toMatchObject({ lost: true })
+  })
+
   it("an interrupted, unrecorded start leaves no folder or process", async () => {
     const home = join(dir, "agent", "run", "prod-9")
     mkdirSync(join(home, "tmp"), { recursive: true })

@@ -111,6 +111,18 @@ it("a release that starts too slowly on an overloaded server gets another deadli
   expect(world.state.quarantine).not.toEqual({})
 })
 
+it("a rollout that loses its only instance is held until another one serves", () => {
+  const policy = policyWith({ strategy: "recreate", size: 1 })
+  const world = served(policy)
+  world.push("b2", policy)
+  world.settle()
+  for (const { id } of instancesOf(world, 2)) world.lose(id)
+  world.observe()
+  expect(active(world, "prod")?.phase.name).toBe("holding")
+  world.settle()
+  expect(active(world, "prod")?.phase.name).toBe("baking")
+})
+
 it("the loss of an instance explains failed requests for two minutes", () => {
   const world = promoted()
   for (const { id } of instancesOf(world, 2)) world.lose(id)

@@ -9,13 +9,17 @@ import { type Condition, ofKind } from "./condition.ts"
 export type Moment = { readonly state: Application; readonly at: Instant; readonly limits?: Limits }
 
 /** The time that the replacements of lost instances get to start and to warm up. */
-const lossExplainsFor: Duration = 2 * 60_000
+const recoveryFromLoss: Duration = 2 * 60_000
 
 /**
  * The fault of a server or a service that explains failures in a region now, as a clause that can follow "because".
  * That includes a fault that has just ended, because the application needs a moment to recover from it.
  */
-export function serverFaultIn(moment: Moment, name: RegionName): string | undefined {
+export function serverFaultIn(
+  moment: Moment,
+  name: RegionName,
+  lossExplainsFor: Duration = recoveryFromLoss,
+): string | undefined {
   const { state, at } = moment
   const loss = state.regions.find((region) => region.name === name)?.loss
   const restarted = servicesOf(state, name).find(

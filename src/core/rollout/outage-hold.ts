@@ -34,7 +34,9 @@ export function followOutage(draft: Draft, rollout: Rollout, region: Region): vo
   if (!baseline || !underway(rollout.phase)) return
   const hold = rollout.phase.name === "holding" ? rollout.phase.hold : undefined
   // Beside a baseline with traffic, the comparison shows whether a fault of the server affects both.
-  const fault = region.weights[baseline.number] ? undefined : serverFaultIn(draft, region.name)
+  const isAlone = !region.weights[baseline.number]
+  // The analysis starts afresh after the hold, so a lost instance matters only until another one serves.
+  const fault = isAlone ? serverFaultIn(draft, region.name, isUp(region, rollout) ? 0 : undefined) : undefined
   if (hold?.why === "outage") {
     if (fault !== undefined) return
     if (isRecreating(draft.state, rollout)) return resume(draft, rollout, "the server has recovered")

@@ -2,6 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { beforeAll, describe, expect, it } from "vitest"
 import type { MigrationSummary } from "../../src/core/model/migration-trial.ts"
+import { pathOf } from "../../src/data/services/programs.ts"
 import { sharedFolder } from "../../src/testing/folders.ts"
 import type { DataServer } from "../support/data-server.ts"
 import { postgresBin } from "../support/postgres.ts"
@@ -91,6 +92,22 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite", "postgresql"])("a seed on 
     expect(await pending).toMatchObject(nothingToMigrate)
   })
 })
+
+it.skipIf(!pathOf("redis"))(
+  "a start that calls Redis is no migration if the previous one does too",
+  async () => {
+    const { server } = await shops.open("sqlite", newFolder())
+    server.variables = { REDIS_URL: "redis://127.0.0.1:6379" }
+    const instance = await server.instance("", 'redis-cli -e -u "$REDIS_URL" ping')
+    const gaps = ["its effect on Redis was not tried"]
+    expect(await server.trial("", { instance, control: instance })).toMatchObject({
+      compatibility: "unchanged",
+      gaps,
+    })
+    const control = await server.instance("", "true")
+    expect(await server.trial("", { instance, control })).toMatchObject({ compatibility: "unknown", gaps })
+  },
+)
 
 describe("the files of a start", () => {
   async function serverWith(files: Readonly<Record<string, string>>): Promise<DataServer> {

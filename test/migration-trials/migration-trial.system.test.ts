@@ -207,6 +207,15 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite with a WAL", "postgresql"])(
       expect(server.progress).not.toContain("Trying it on all rows")
     })
 
+    it("is not copied for a seed that stays within the small tables", async () => {
+      const seed = "UPDATE users SET phone = random() WHERE id = 1"
+      const control = await server.instance(seed)
+      expect(await server.trial(seed, { control, maxSize: 1024 ** 2 })).toMatchObject({
+        compatibility: "unchanged",
+        gaps: [],
+      })
+    })
+
     it("is copied as soon as a command uses a large table", async () => {
       expect(reasons(await server.trial("DELETE FROM events WHERE id = 31337"))).toEqual([
         "migration data events: would delete 1 of 60,000 rows of events",

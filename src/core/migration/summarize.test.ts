@@ -79,3 +79,13 @@ it("lets a tool add to its history, but not delete from it", () => {
   expect(history({ rowsAfter: 4 })).toMatchObject({ compatibility: "compatible", untouched: [] })
   expect(history({ rowsAfter: 2, deleted: 1, altered: 1 }).findings).toMatchObject([{ rule: "data" }])
 })
+
+it("does not doubt a running release because of a replay or a cache that the trial could not cover", () => {
+  const evidence = { databases: [], locks: {}, gaps: [], hasFinished: true, replay: { failure: "it exited" } }
+  const routineGaps = ["its effect on Redis was not tried"]
+  expect(summarizeTrial(evidence, 5_000).compatibility).toBe("unknown")
+  expect(summarizeTrial({ ...evidence, routineGaps, unsafeStart: "fails" }, 5_000)).toMatchObject({
+    compatibility: "unchanged",
+    gaps: ["the previous release was not replayed: it exited", ...routineGaps],
+  })
+})

@@ -1,6 +1,5 @@
 import type { Recording } from "../../core/exploration/run.ts"
 import type { ExplorePolicy } from "../../core/model/policy.ts"
-import type { InitOptions } from "./description.ts"
 import { askText } from "./questions.ts"
 
 /** The keys of `explore` with which a browser gets past a sign-in. */
@@ -9,9 +8,9 @@ export type Access = Pick<ExplorePolicy, "account" | "seed">
 /** Asks for an account if the trial's browser could not sign in and a person can answer. */
 export async function askForAccess(
   signIn: Recording["signIn"] | undefined,
-  { askForHost }: InitOptions,
+  hasTerminal: boolean,
 ): Promise<Access | undefined> {
-  if (signIn !== "failed" || !askForHost) return undefined
+  if (signIn !== "failed" || !hasTerminal) return undefined
   const password = await askText(
     "The browser could not sign up or sign in. It uses an empty database, so it needs a test account, which is written to immunity.yaml. Its password (empty: no account)",
   )

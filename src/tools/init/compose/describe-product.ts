@@ -65,7 +65,7 @@ export async function describeProduct(
   const first = proposeFor(replies)
   const outcome = await tried(first, place, { ...options, ...replies.answers })
   const { proposal, verdict, seen } = outcome
-  const access = seen?.explores ? await askForAccess(seen.signIn, options) : undefined
+  const access = seen?.explores ? await askForAccess(seen.signIn, questions.hasTerminal) : undefined
   const draft = access ? draftOf(proposal, first.setting, seen, access) : outcome.draft
   const table = tableOf(proposal, first.services, draft.policy, draft.configuration)
   const isKnown =

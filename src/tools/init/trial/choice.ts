@@ -63,7 +63,8 @@ export async function chooseByTrial(first: Plan, place: Place, options: InitOpti
         : productionValue(variableNamed(catalog, name), place.address) !== undefined)
     const { explore } = result.plan
     const signIn = result.exploration?.recording?.signIn
-    const access = explore && !place.existing ? await askForAccess(signIn, options) : undefined
+    const access =
+      explore && !place.existing ? await askForAccess(signIn, options.askForHost !== undefined) : undefined
     const remark = access ? explorationRemark(signIn, access) : result.exploration?.remark
     return {
       plan: { ...result.plan, doubts: [], explore: explore && { ...explore, ...access } },

@@ -41,7 +41,9 @@ it("reports a production outage first, with the reason why instances cannot star
     tone: "bad",
     todo: expect.stringContaining("A new instance is starting"),
   })
-  expect(summary.sentence).toMatch(/^Outage in prod3 \(0 of \d instances of [0-9a-f]{7} are ready\)\.$/)
+  expect(summary.sentence).toMatch(
+    /^Outage in prod3 \(0 of \d instances of [0-9a-f]{7} are ready\), because an instance has just been lost/,
+  )
   const failure = (region: string) =>
     ({
       kind: "start-failed",

@@ -23,7 +23,7 @@ export function serverFaultIn(
   const { state, at } = moment
   const loss = state.regions.find((region) => region.name === name)?.loss
   const restarted = servicesOf(state, name).find(
-    ({ report }) => at - report.at < thresholds.crashes.coincidence,
+    ({ downUntil }) => downUntil !== undefined && at - downUntil < thresholds.crashes.coincidence,
   )
   // A reboot also restarts the services, so the loss names the first cause.
   if (loss && at - loss.at < lossExplainsFor) return `an instance has just been lost (${loss.because})`
@@ -56,6 +56,6 @@ export const serverFaultsAmong = (conditions: readonly Condition[]): Limits["ser
 const servicesOf = ({ services = [] }: Application, name: RegionName) =>
   services.flatMap(({ report, ...service }) =>
     service.region === name && !service.isRetired && service.hasData && report
-      ? [{ name: service.name, report }]
+      ? [{ ...service, report }]
       : [],
   )

@@ -75,6 +75,7 @@ function evolveService(
           ...known,
           report: { ...event.report, at },
           hasData: known.hasData || event.report.state === "ready",
+          ...(known.hasData && known.report?.state !== "ready" && { downUntil: at }),
         }
       )
     case "service-data-changed":

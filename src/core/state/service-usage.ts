@@ -73,7 +73,15 @@ function sourceOf(app: Application, service: ServiceKey): Pick<ServiceSpec, "sou
 /** The one place that decides whether a service runs. */
 export function serviceSpecOf(
   app: Application,
-  { isRetired, report: _, builtAt: _builtAt, dataChange: _dataChange, dataSwitch, ...rest }: RegionService,
+  {
+    isRetired,
+    report: _,
+    builtAt: _builtAt,
+    dataChange: _dataChange,
+    downUntil: _downUntil,
+    dataSwitch,
+    ...rest
+  }: RegionService,
 ): ServiceSpec {
   const progress = dataSwitch && {
     offeredAt: dataSwitch.proof.at,

@@ -15,6 +15,8 @@ export type RegionService = Omit<ServiceSpec, "state" | "dataSwitch" | "source" 
   /** It stops as soon as no pool uses it. */
   readonly isRetired: boolean
   readonly report?: (ServiceReport & { readonly at: Instant }) | undefined
+  /** The end of its latest outage or restart. Its first start is neither. */
+  readonly downUntil?: Instant | undefined
   /** The latest operation on its data. `at`: when its agent reported that it is in effect. */
   readonly dataChange?: { readonly proof: DataProof; readonly at: Instant } | undefined
   /** The latest one. It stays, because the command on the server reads its result. */

@@ -1,4 +1,5 @@
 import { isProblem, ofKind } from "../conditions/condition.ts"
+import { ongoingServerFaultIn, serverFaultsAmong } from "../conditions/server-fault.ts"
 import { replacementDueAt } from "../instances/hung-instances.ts"
 import { isRecreating } from "../instances/pool-sizes.ts"
 import { runsAlone } from "../instances/swap.ts"
@@ -91,7 +92,9 @@ export function outage(situation: Situation): Description | undefined {
   )
   const lacksService = app.services?.some((one) => one.region === first.name && isDown(app, one))
   const fault = serverFaultOf(situation, first.name)
-  const remedy = fault
+  // A fault that has ended does not explain why an instance still cannot start.
+  const limits = { serverFaults: serverFaultsAmong(conditions) }
+  const remedy = ongoingServerFaultIn({ state: app, at, limits }, first.name)
     ? "The start is retried automatically."
     : "Fix this problem, or push a commit to build and deploy a new release."
   return {

@@ -166,8 +166,10 @@ export class Assignment {
     // Only a pin keeps the requests of that page on the canary.
     if (!firstUser?.isNeeded || !this.#pins || this.kind !== "navigation") return false
     const key = this.#key
+    const browser = this.session?.binding?.id.toString() ?? key ?? this.#id
+    if (browser === undefined || !this.clientIds(head).isBrowser) return false
     const pool = (key === undefined ? undefined : route.forcedPool(key)) ?? route.poolAt(point, tick)
-    return firstUser.takes(this.clientIds(head), pool)
+    return firstUser.takes(browser, pool)
   }
 
   #setsPin(response: ResponseHead, pool: string, pins: ReleasePins): boolean {

@@ -2,21 +2,30 @@ import { expect, it } from "vitest"
 import { fetchFrom } from "../router.fixture.ts"
 import { openSite } from "../skew/site.fixture.ts"
 
-const browser = (number: number, destination = "document") => ({
-  "user-agent": "Mozilla/5.0 Chrome/130.0",
-  "x-forwarded-for": `10.0.0.${number}`,
-  "sec-fetch-site": "same-origin",
-  "sec-fetch-dest": destination,
-})
+/** All of them have the same address and browser, as in an office. */
+function browserOf(address: string) {
+  let cookie = ""
+  return async (path: string, destination = "document") => {
+    const sent = {
+      "user-agent": "Mozilla/5.0",
+      "sec-fetch-site": "same-origin",
+      "sec-fetch-dest": destination,
+    }
+    const { headers } = await fetchFrom(address, { path, headers: { ...sent, cookie } })
+    cookie = headers["set-cookie"]?.[0]?.split(";")[0] ?? cookie
+    return headers["x-immunity-pool"]
+  }
+}
 
-it("gives a canary the first browser that opens a page, and no other user or open tab", async () => {
+it("gives a canary the first browser that opens a page, and no colleague, program or open tab", async () => {
   const { address, shift } = await openSite()
-  await shift(0.01, { usage: [] })
-  const poolOf = async (path: string, headers: Record<string, string>) =>
-    (await fetchFrom(address, { path, headers })).headers["x-immunity-pool"]
-  expect(await poolOf("/api", browser(1, "empty"))).toBe("r1")
-  expect(await poolOf("/", { accept: "text/html" })).toBe("r1")
-  const pools = []
-  for (const number of [2, 1, 3, 2]) pools.push(await poolOf("/", browser(number)))
-  expect(pools).toEqual(["r2", "r1", "r1", "r2"])
+  const ana = browserOf(address)
+  const ben = browserOf(address)
+  expect(await ana("/")).toBe("r1")
+  await shift(0.0001, { usage: [] })
+  expect(await ana("/api", "empty")).toBe("r1")
+  const program = await fetchFrom(address, { path: "/", headers: { accept: "text/html" } })
+  expect(program.headers["x-immunity-pool"]).toBe("r1")
+  const pools = [await ben("/"), await ben("/api", "empty"), await ana("/"), await ben("/")]
+  expect(pools).toEqual(["r2", "r2", "r1", "r2"])
 })

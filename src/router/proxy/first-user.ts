@@ -1,5 +1,4 @@
 import type { RouteTable } from "../../protocol/route-table.ts"
-import type { ClientIds } from "../usage/client-ids.ts"
 
 /**
  * Gives a canary the first browser that opens a page while it has none. By weight alone, a step among three users would
@@ -8,7 +7,7 @@ import type { ClientIds } from "../usage/client-ids.ts"
 export class FirstUser {
   readonly pool: string
   #hasUser = false
-  #client: number | undefined
+  #browser: string | undefined
 
   /** Undefined unless a canary shares the traffic. An address or a header may stand for all users, so neither is moved. */
   static of(
@@ -27,14 +26,16 @@ export class FirstUser {
 
   /** False once the weights have given the canary a browser, so that no further request needs to be examined. */
   get isNeeded(): boolean {
-    return !this.#hasUser || this.#client !== undefined
+    return !this.#hasUser || this.#browser !== undefined
   }
 
-  /** Whether the canary gets this page, which the weights give to `pool`. An open tab is never moved. */
-  takes({ client, isBrowser }: ClientIds, pool: string | undefined): boolean {
-    if (!isBrowser) return false
-    if (!this.#hasUser && pool !== this.pool) this.#client = client
+  /**
+   * Whether the canary gets this page, which the weights give to `pool`. `browser` comes from a cookie, because an address
+   * may stand for a whole office.
+   */
+  takes(browser: string, pool: string | undefined): boolean {
+    if (!this.#hasUser && pool !== this.pool) this.#browser = browser
     this.#hasUser = true
-    return client === this.#client
+    return browser === this.#browser
   }
 }

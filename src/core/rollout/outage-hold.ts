@@ -1,4 +1,4 @@
-import { serverFaultIn } from "../conditions/server-fault.ts"
+import { ongoingServerFaultIn, serverFaultIn } from "../conditions/server-fault.ts"
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { instancesOf, isRecreating, readyCount } from "../instances/pool-sizes.ts"
@@ -42,7 +42,9 @@ export function followOutage(draft: Draft, rollout: Rollout, region: Region): vo
     if (isRecreating(draft.state, rollout)) return resume(draft, rollout, "the server has recovered")
     return awaitRecovery(draft, region, rollout, baseline, hold)
   }
-  if (fault !== undefined && maySuspend(draft, rollout, hold))
+  // A release that is up has nothing to recover from if the fault was over before it served alone.
+  const isOver = isUp(region, rollout) && ongoingServerFaultIn(draft, region.name) === undefined
+  if (fault !== undefined && !isOver && maySuspend(draft, rollout, hold))
     return holdRollout(draft, rollout, {
       ...outageHold,
       because: fault,

@@ -98,10 +98,15 @@ it("does not turn on the comparison of mirrored responses", () => {
   expect(read.policy.rehearsal?.deny).toContain("/once/*")
 })
 
-it.each([
-  ['{ deny: ["/x"] }', undefined, /add rehearse: true/],
-  ['{ deny: ["*"] }', "responses: { rehearse: true }", /denying the front page/],
-])("rejects responses: %s", (responses, pins, message) => {
-  const read = readPolicy(fileWith(responses), { file: "immunity.yaml", ...(pins && { pins }) })
-  expect("problems" in read && read.problems[0]?.message).toMatch(message)
+it("lets paths be denied without a rehearsal, because failed reads are repeated too", () => {
+  const read = readPolicy(fileWith('{ deny: ["/x"] }'), { file: "immunity.yaml" })
+  if ("problems" in read) throw new Error(read.problems[0]?.message)
+  expect([read.policy.rehearsal, read.policy.neverRepeated]).toEqual([undefined, ["/x"]])
+  expect(read.policy.metrics.map(({ name }) => name)).not.toContain("answers")
+})
+
+it("rejects a file that denies the front page to a pinned rehearsal", () => {
+  const pins = "responses: { rehearse: true }"
+  const read = readPolicy(fileWith('{ deny: ["*"] }'), { file: "immunity.yaml", pins })
+  expect("problems" in read && read.problems[0]?.message).toMatch(/denying the front page/)
 })

@@ -8,6 +8,8 @@ import type { Policy } from "../model/policy.ts"
 import { prod, tried, trying } from "../rollout/migration.fixture.ts"
 import { obstacleToRestore, rollBack } from "../rollout/rollback.ts"
 import type { JobOutcome } from "../state/input.ts"
+import { restart } from "../watch/fresh-instances.ts"
+import { obstacleToSwap } from "../watch/in-turn.ts"
 import { whyUnsafeToStart } from "./unsafe-start.ts"
 
 const keepsNone = { run: { ...papiPolicy().run, keep: 0 } }
@@ -173,4 +175,14 @@ it("is an obstacle to an experiment and to a restore once the previous release h
     why(),
     why(),
   ])
+})
+
+it("keeps its running instances out of an experiment's restart, and is not swapped in", () => {
+  const { world, latest, why } = migrated("fails")
+  const draft = new Draft(world.state, world.now, "immunity")
+  restart(draft, latest())
+  const condemned = Object.values(draft.region("prod")?.instances ?? {}).filter((one) => one.condemned)
+  expect(condemned.map(({ pool }) => pool)).toEqual([2, 2])
+  const symptom = { kind: "new-error", process: "worker", signature: "", since: 0, because: "" } as const
+  expect(obstacleToSwap(draft, latest(), symptom)).toEqual(expect.stringContaining(why() ?? "a hazard"))
 })

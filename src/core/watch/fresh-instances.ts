@@ -1,6 +1,7 @@
 import type { Draft } from "../evolve/draft.ts"
 import { instancesOf } from "../instances/pool-sizes.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import { whyUnsafeToStart } from "../releases/unsafe-start.ts"
 import type { Application, Region } from "../state/application.ts"
 import { processOf, web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -17,7 +18,9 @@ export function restart(draft: Draft, rollout: Rollout, type: string = web): voi
   const region = draft.region(rollout.region)
   if (!region) return
   // A kept pool starts again too, so that neither side has the warmer cache. A baseline keeps its users' sessions.
-  const kept = type === web && region.kept.includes(rollout.from ?? 0) && draft.rollout(rollout.from ?? 0)
+  const previous = draft.rollout(rollout.from ?? 0)
+  const mayRestart = type === web && whyUnsafeToStart(draft.state, previous) === undefined
+  const kept = mayRestart && region.kept.includes(rollout.from ?? 0) && previous
   const because = "an experiment tests whether a fresh instance fails too"
   const control = type === web && { controlFor: rollout.number }
   for (const pool of kept ? [rollout, kept] : [rollout])

@@ -1,6 +1,7 @@
 import type { Draft } from "../evolve/draft.ts"
 import { servesInTurn } from "../instances/swap.ts"
 import type { Symptom } from "../model/symptom.ts"
+import { whyUnsafeToStart } from "../releases/unsafe-start.ts"
 import { crashesOf } from "../state/crashes.ts"
 import { web } from "../state/process-types.ts"
 import { cannotStart } from "../state/restarts.ts"
@@ -70,5 +71,6 @@ export function obstacleToSwap(draft: Draft, rollout: Rollout, symptom: AnySympt
   const previous = draft.rollout(rollout.from ?? 0)
   const hasFailed =
     previous && cannotStart(previous, web) && (crashesOf(previous)?.latest.at ?? 0) >= symptom.since
-  return hasFailed ? "the previous release failed to start" : undefined
+  // Even beside its running web instances, the previous release needs its workers started.
+  return hasFailed ? "the previous release failed to start" : whyUnsafeToStart(draft.state, previous)
 }

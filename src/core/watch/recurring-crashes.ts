@@ -6,6 +6,7 @@ import { crashesEntry } from "../model/history.ts"
 import type { Symptom } from "../model/symptom.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { type CrashFault, crashFaults, loopEndsAfter } from "../releases/crash-rule.ts"
+import { whyUnsafeToStart } from "../releases/unsafe-start.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { stop } from "../rollout/stop.ts"
 import type { Application, Region } from "../state/application.ts"
@@ -85,6 +86,7 @@ function swapForLoop(
   const symptom = { kind: "crashes", process, since, because } as const
   const isFrequent = pattern === "loop" || (pattern === "rounds" && draft.at - since <= frequentRounds)
   if (!isFrequent || !isInTurn(draft, rollout, symptom) || obstacleToAction(draft, rollout)) return false
+  if (whyUnsafeToStart(draft.state, draft.rollout(rollout.from ?? 0)) !== undefined) return false
   swap(draft, rollout, symptom)
   return true
 }

@@ -49,7 +49,7 @@ describe.skipIf("missing" in findNamespaces() || !existsSync("/usr/bin/script"))
   it("asks again for an invalid domain, and does not deploy what is uncommitted", async () => {
     const output = await init("", [
       ["domain", "https://kiosk.example.com\r"],
-      ["without a scheme", "\r"],
+      [/without a scheme.*domain/s, "\r"],
     ])
     expect(output).toMatch(/This file works.*not committed/s)
     expect(await apps()).toEqual([])
@@ -72,7 +72,7 @@ describe.skipIf("missing" in findNamespaces() || !existsSync("/usr/bin/script"))
         "--check",
         [
           [" now?", "sure\r"],
-          ["enter yes or no", "Yes\r"],
+          [/enter yes or no.* now\?/s, "Yes\r"],
         ],
         1,
       ),

@@ -2,8 +2,11 @@ import { spawn } from "node:child_process"
 import { stripVTControlCharacters } from "node:util"
 import { until } from "../../src/testing/wait.ts"
 
-/** The beginning of a question, and the keys that respond to it. */
-export type Reply = readonly [question: string, keys: string]
+/**
+ * A question, and the keys that respond to it. Match the question itself, not an error before it:
+ * between two questions the terminal turns Enter into a line feed, which a question ignores.
+ */
+export type Reply = readonly [question: string | RegExp, keys: string]
 
 const timeoutMs = 20 * 60_000
 
@@ -24,7 +27,9 @@ export function openTerminal([program = "", ...args]: readonly string[], env = p
       shell.stdin.write(`${command}; echo "exit code $?."\n`)
       let from = 0
       for (const [question, keys] of replies) {
-        await until(question, () => shown().includes(question, from) || code(), timeoutMs, tail)
+        const asked = () =>
+          typeof question === "string" ? shown().includes(question, from) : question.test(shown().slice(from))
+        await until(String(question), () => asked() || code(), timeoutMs, tail)
         if (code()) throw new Error(`${command} did not ask "${question}":\n${await tail()}`)
         from = shown().length
         shell.stdin.write(keys)

@@ -110,7 +110,7 @@ export type Container = {
   readonly innerHost?: string | undefined
   readonly exitCode: number | undefined
   readonly outOfMemory: boolean
-  /** What has ended it, unless it has ended by itself. `command` includes this agent's own requests. */
+  /** The external cause of its exit, if there was one. `command` includes this agent's own requests. */
   readonly endedBy?: "engine" | "reboot" | "command" | undefined
   readonly memoryLimit: number | undefined
 }

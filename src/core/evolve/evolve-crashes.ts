@@ -40,7 +40,7 @@ export function crashed(app: Application, event: Crashed, at: Instant): Applicat
   return inPool(ended, instance.pool, (pool) => {
     const record = withCrash(crashesOf(pool, type), instance, event, at)
     const next = { ...pool, crashes: { ...pool.crashes, [type]: record } }
-    // If the web process cannot start again, the incident goes on, and is judged as a crash loop instead of a round.
+    // If the web process cannot start again, the incident continues and is judged as a crash loop.
     const isUnableToStart = type === web && !lastRunOf(instance).wasHealthy
     return isUnableToStart ? inRecords(next, (one) => withoutRecentRounds(one, at)) : next
   })

@@ -41,7 +41,7 @@ export function recordCrash(
   )
 }
 
-/** Takes back the blame for recent crashes, because an application often notices a fault before the agent does. */
+/** Excuses recent crashes afterwards, because an application often notices a fault before the agent does. */
 export function excuseCrashes(draft: Draft, region: Region): void {
   for (const number of wantedPools(region)) {
     const pool = draft.rollout(number)

@@ -11,7 +11,7 @@ import { startHazardOf } from "../state/unsafe-start.ts"
 /** A release that cannot be started again is the only way back, so it keeps running for at least this long. */
 export const wayBackFor: Duration = 3_600_000
 
-/** Why Immunity may not start an older release again by itself; undefined if it may. Running instances may still serve. */
+/** Why Immunity may not restart an older release automatically; undefined if it may. Running instances may still serve. */
 export function whyUnsafeToStart(app: Application, older: Rollout | undefined): string | undefined {
   const hazard = startHazardOf(app, older)
   return (

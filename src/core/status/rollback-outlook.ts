@@ -15,7 +15,7 @@ import { obstacleToLateAction } from "../watch/obstacles.ts"
 import { verifiedIn } from "../watch/verification.ts"
 import { watchedIn } from "../watch/watch.ts"
 
-/** Whether Immunity would roll a bad release back by itself. If not, `sentence` says why, and how to change that. */
+/** Whether Immunity would roll back a bad release automatically. If not, `sentence` says why, and how to change that. */
 export type RollbackOutlook = { readonly isAutomatic: boolean; readonly sentence: string }
 
 const no = (sentence: string): RollbackOutlook => ({ isAutomatic: false, sentence })

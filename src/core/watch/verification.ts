@@ -50,7 +50,7 @@ export function usageIn(app: Application, region: Region, now: Instant): RegionU
     ]
   })
   return {
-    // The failures of a release that stands in for an experiment must not become the record.
+    // Ignore a release that serves only for an experiment, so that its failures do not become the record.
     serving: swappedIn(app, region) ? undefined : serving?.number,
     verifications: recordsUses ? verifications : [],
     recordsUses,

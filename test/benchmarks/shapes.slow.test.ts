@@ -29,3 +29,9 @@ it("keeps a good release through outside trouble, and discards none of its new j
   expect(rows.length).toBeGreaterThan(40)
   expect(rows.filter((row) => "error" in row || row.isStopped || row.discardedJobs > 0)).toEqual([])
 }, 900_000)
+
+it("keeps a good release if a scanner pauses during the swap, while users succeed", async () => {
+  const task: Task = { name: "scanner", shape: "one-copy", timing: "during", users: 3, seed: 1009 }
+  const rows = await runInWorkers<Row>(worker, [task], 1, () => undefined)
+  expect(rows).toMatchObject([{ isStopped: false, story: expect.arrayContaining(["swap"]) }])
+}, 900_000)

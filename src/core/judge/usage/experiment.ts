@@ -24,8 +24,11 @@ export function evidenceOn(
   const baseline = { k: older.filter(({ isSimilar }) => isSimilar).length, n: older.length }
   const affected = own.filter(({ shown }) => shown !== undefined)
   const lastAffectedAt = affected.at(-1)?.at ?? 0
+  // Only an affected client's success counts, because a swap also serves clients whose requests work on both releases.
+  const affectedClients = [...symptom.clients, ...affected.map(({ client }) => client)]
+  const success = older.find((one) => !one.isSimilar && isAmong(affectedClients, one))
   // A dependency that has recovered also lets the previous release succeed, but the release then succeeds too.
-  const workedAt = older.find(({ isSimilar }) => !isSimilar)?.at ?? Number.POSITIVE_INFINITY
+  const workedAt = success?.at ?? Number.POSITIVE_INFINITY
   const returned = affected.filter(({ at }) => at > Math.max(workedAt, freshSince)).length
   const alwaysFails = isFailure(symptom) && rateOf(shownIn(own.filter(({ at }) => at >= symptom.since))) === 1
   const isConfirmedBy = (onPrevious: Proportion): boolean =>

@@ -23,10 +23,13 @@ export const valuesAfterRollback = (
 ): Configuration =>
   kept === "all" ? present : kept === "secrets" ? withRotatedSecrets(earlier, present) : earlier
 
-/** The release that a rollback restores in one region. `origin`: its place in that region's history. */
+/** The release that a rollback restores in one region. */
 type Destination = {
   readonly region: Region
   readonly release: Release
+  /** The earlier rollout of its code. */
+  readonly rollout: Rollout
+  /** Its place in that region's history. */
   readonly origin: RolloutNumber
 }
 
@@ -45,7 +48,7 @@ export function destinationIn(
   const stored = rollout && draft.state.releases[rollout.release]
   if (!stored) return undefined
   const release = withServingValues(draft, region, stored, selected, kept)
-  return { region, release, origin: originOf(rollout) }
+  return { region, release, rollout, origin: originOf(rollout) }
 }
 
 function rolloutToRestore(

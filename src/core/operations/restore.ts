@@ -16,6 +16,7 @@ import {
   secretsRotatedSince,
 } from "../releases/rollback-target.ts"
 import { adoptConfiguration, select, withCurrentConfiguration } from "../releases/selection.ts"
+import { startBarrier } from "../releases/unsafe-start.ts"
 import { rollBackDisplaced } from "../rollout/displace.ts"
 import { lock } from "../rollout/lock.ts"
 import { interruptReleaseCommand } from "../rollout/release-command.ts"
@@ -160,7 +161,11 @@ function restore(
       `${shortCommit((destinations[0]?.release ?? selected).id)} is already serving, or is being restored. ${availableTargets(state)}`,
     )
   // Production regions share their data, including those that stay as they are.
-  const barrier = dataBarrier(state, selected.id, productionRegions(state), draft.at, "unjudged")
+  const barrier =
+    dataBarrier(state, selected.id, productionRegions(state), draft.at, "unjudged") ??
+    moves.flatMap(
+      ({ region, rollout, release }) => startBarrier(state, region, rollout, release.id, draft.at) ?? [],
+    )[0]
   if (barrier && !withData) return barrier
   const restored = new Set(destinations.map(({ release }) => release.id))
   for (const region of candidates) {

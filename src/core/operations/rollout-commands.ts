@@ -7,6 +7,7 @@ import { rollbackBarrier } from "../releases/migrations.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { pendingRollback } from "../releases/rollback-target.ts"
 import { adoptConfiguration, select, withCurrentConfiguration } from "../releases/selection.ts"
+import { startBarrier } from "../releases/unsafe-start.ts"
 import { advanceStep, startProvisioning } from "../rollout/advance.ts"
 import { halt } from "../rollout/hold.ts"
 import { evidenceToOverrule } from "../rollout/overruled.ts"
@@ -209,6 +210,10 @@ export function rollback(
   if (rollout.hadTraffic && !mayLeave(draft, rollout) && fallbackPool(draft.state, rollout) === undefined) {
     return refuse("not-allowed", "this region has no standby release to roll back to")
   }
+  const region = draft.region(rollout.region)
+  const previous = draft.rollout(rollout.from ?? 0)
+  const unsafe = region && previous && startBarrier(draft.state, region, previous, previous.release, draft.at)
+  if (unsafe && rollout.hadTraffic) return unsafe
   rollBack(draft, rollout, {
     because: reason,
     automatic: false,

@@ -108,12 +108,33 @@ it("completes a rollback with fewer instances rather than let a start change the
   expect(old()).toHaveLength(others.length + 1)
 })
 
-it("starts the serving release again if the region would otherwise be down", () => {
-  const { old, world, wait, rollBack } = migrated("changes-schema")
+it("leaves a region down rather than let a start drop what users have saved, until a fix arrives", () => {
+  const { old, world, wait, rollBack, status, act, push, end, live } = migrated("changes-schema")
   rollBack()
   for (const { id } of old()) world.crash(id)
   wait(120_000)
-  expect(old()).not.toEqual([])
+  expect(old()).toEqual([])
+  const { name, action } = status()
+  expect([name, action.split("immunity override").length]).toEqual(["Down", 2])
+  expect(action).toMatch(/^prod lacks instances of web, because a100000 would change the schema/)
+
+  for (const { id } of world.state.locks)
+    act({ type: "unlock", lock: id, reason: "fixed", preventive: undefined })
+  push("c3")
+  end(tried("unchanged"))
+  expect(live()).toBe("c3")
+})
+
+it("refuses a rollback by hand whose start would drop what users have saved, until an override", () => {
+  const { wait, rollBack, act, live } = migrated("changes-schema", keepsNone)
+  wait(3_600_000)
+  expect(JSON.stringify(rollBack())).toContain("a100000 would change the schema")
+  expect(live()).toBe("b2")
+
+  act({ type: "override", region: undefined, duration: 900_000, reason: "the column may go" })
+  rollBack()
+  wait(1_000)
+  expect(live()).toBe("a1")
 })
 
 it("remembers the hazard when the fix has nothing left to migrate", () => {

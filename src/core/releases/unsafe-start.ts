@@ -1,12 +1,13 @@
 import { isOverridden } from "../conditions/blockers.ts"
+import { type Refusal, refuse } from "../evolve/draft.ts"
 import { describeUnsafeStart } from "../migration/summarize.ts"
-import { shortCommit } from "../model/ids.ts"
+import { type ReleaseId, shortCommit } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Application, Region } from "../state/application.ts"
 import { webInstances } from "../state/places.ts"
 import { isSingleton, web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { startHazardOf } from "../state/unsafe-start.ts"
+import { mayLoseValues, startHazardOf } from "../state/unsafe-start.ts"
 
 /** A release that cannot be started again is the only way back, so it keeps running for at least this long. */
 export const wayBackFor: Duration = 3_600_000
@@ -27,7 +28,8 @@ export const whyNoWayBack = (app: Application, rollout: Rollout): string | undef
 
 /**
  * Whether a pool gets no new instance of a process type, because of a later migration. A pool that serves may try a
- * start that only fails. It may change the schema only if the region would otherwise be down, or during an override.
+ * start that only fails. It may change the schema during an override, or if the region would otherwise be down and no
+ * user has saved anything in that schema.
  */
 export function withholdsStart(
   app: Application,
@@ -40,5 +42,29 @@ export function withholdsStart(
   if (!hazard) return false
   if (region.kept.includes(pool.number)) return true
   if (hazard.kind === "fails" || isOverridden(app, region.name, at)) return false
-  return type !== web || webInstances(region).some(({ state, retired }) => state === "ready" && !retired)
+  const isServed = webInstances(region).some(({ state, retired }) => state === "ready" && !retired)
+  return type !== web || isServed || mayLoseValues(app, hazard)
+}
+
+/**
+ * Refuses an operator's rollback whose start may lose values, unless an override is active. `release`: the code of
+ * `older` with the values that it is to get.
+ */
+export function startBarrier(
+  app: Application,
+  region: Region,
+  older: Rollout,
+  release: ReleaseId,
+  at: Instant,
+): Refusal | undefined {
+  const hazard = startHazardOf(app, older)
+  const isRunning = webInstances(region).some(
+    ({ pool, retired }) => !retired && app.rollouts[pool]?.release === release,
+  )
+  if (isRunning || !hazard || !mayLoseValues(app, hazard) || isOverridden(app, region.name, at))
+    return undefined
+  return refuse(
+    "not-allowed",
+    `${whyUnsafeToStart(app, older)}, which can delete values that users have saved. Push a fix that keeps the migration. To start it anyway, first run: immunity override ${app.app} --for 15m --reason WHY`,
+  )
 }

@@ -7,6 +7,13 @@ import type { Rollout } from "./rollout.ts"
 /** `after`: the rollout whose migration has made it so. */
 export type StartHazard = { readonly kind: UnsafeStart; readonly after: Rollout }
 
+/** Whether the start would change a schema in which users may have saved something. */
+export const mayLoseValues = ({ rollouts }: Application, { kind, after }: StartHazard): boolean =>
+  kind === "changes-schema" &&
+  Object.values(rollouts).some(
+    ({ number, region, hadTraffic }) => hadTraffic && region === after.region && number >= after.number,
+  )
+
 /** What trials have shown a release to do if it is started on the present data of its region; undefined if no harm. */
 export function startHazardOf(app: Application, older: Rollout | undefined): StartHazard | undefined {
   if (!older) return undefined

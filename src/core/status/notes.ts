@@ -1,16 +1,14 @@
 import { ofKind } from "../conditions/condition.ts"
 import { groupOf } from "../instances/groups.ts"
-import { instancesOf, wantedCount } from "../instances/pool-sizes.ts"
 import { changedKeys, changesBetween, commitOf } from "../model/configuration.ts"
 import { listOf } from "../model/format-numbers.ts"
 import { shortCommit } from "../model/ids.ts"
 import { describeIrreversibleChange } from "../releases/irreversible-change.ts"
-import { whyUnsafeToStart, withholdsStart } from "../releases/unsafe-start.ts"
 import { awaitsRollbackBudget } from "../rollout/hold.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import { activeIn, displacedIn, keepsCommit, stableIn } from "../state/places.ts"
-import { typesOf, web } from "../state/process-types.ts"
+import { web } from "../state/process-types.ts"
 import { awaitedAddresses } from "../state/region-addresses.ts"
 import { configurationBase, isSound, newestCommit, releaseOf } from "../state/soundness.ts"
 import { clause, type Description, joinSentences, type Situation } from "./description.ts"
@@ -21,6 +19,7 @@ import { runningReleaseCommand } from "./release-command.ts"
 import { unappliedChanges } from "./services.ts"
 import { skippedCommit } from "./source.ts"
 import { standInNotes } from "./stand-ins.ts"
+import { unsafeStartNotes } from "./unsafe-starts.ts"
 
 /** Matters that an operator must know of in any state, but that are not a state themselves. */
 export function notesOn(situation: Situation, headline: Description): readonly string[] {
@@ -30,7 +29,7 @@ export function notesOn(situation: Situation, headline: Description): readonly s
     ...(running ? [joinSentences([running.sentence, running.action])] : []),
     ...displacedReleases(app),
     ...pendingRollbacks(app),
-    ...withheldStarts(situation),
+    ...unsafeStartNotes(situation).filter((note) => note !== headline.action),
     ...revertedSettings(app),
     ...keptPasswords(app),
     ...keptDeclarations(app),
@@ -88,25 +87,6 @@ const pendingRollbacks = (app: Application): readonly string[] =>
       ({ release, region, number }) =>
         `The rollback of ${shortCommit(release)} in ${region} (${app.app}#${number}) is pending, because too many automatic rollbacks happened in ten minutes. Its traffic has been sent back to the previous release, and the rollback completes automatically`,
     )
-
-const withheldStarts = ({ app, at }: Situation): readonly string[] =>
-  app.regions.flatMap((region) => {
-    const stable = stableIn(app, region)
-    const unsafe = whyUnsafeToStart(app, stable)
-    if (!stable || unsafe === undefined) return []
-    const missing = typesOf(stable.policy).filter(
-      (type) =>
-        withholdsStart(app, region, stable, type, at) &&
-        instancesOf(region, stable, type).filter(({ retired }) => !retired).length <
-          (wantedCount(app, region, stable, type) ?? 0),
-    )
-    const advice = "Push a fix that keeps the migration"
-    if (missing.length > 0)
-      return `${region.name} lacks instances of ${listOf(missing)}, because ${unsafe}. ${advice}. To start them anyway, run: immunity override ${app.app} --for 15m --reason WHY`
-    return region.active === undefined
-      ? `Avoid a restart in ${region.name}, because ${unsafe}. ${advice}`
-      : []
-  })
 
 function revertedSettings(app: Application): readonly string[] {
   const stopped = app.releases[app.revertedRelease ?? ""]

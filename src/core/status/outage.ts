@@ -20,6 +20,7 @@ import { rollbackAdvice } from "./rollback-advice.ts"
 import { serverFaultOf } from "./server-faults.ts"
 import { isDown } from "./services.ts"
 import { startEngineAdvice } from "./text.ts"
+import { describeWithheldStart } from "./unsafe-starts.ts"
 
 /** A `recreate` or a pause that takes longer is announced like any other outage. */
 const expectedGap: Duration = 2 * 60_000
@@ -86,6 +87,9 @@ export function outage(situation: Situation): Description | undefined {
       rollout: first.stable,
       explains: engine,
     }
+  const withheld = describeWithheldStart(situation, first)
+  if (withheld)
+    return { sentence: `Outage in ${regions.join(", ")}.`, action: withheld, rollout: first.stable }
   const cause = ofKind(conditions, "start-failed").find(
     (condition) =>
       isProblem(condition) && down.some(({ name }) => name === app.rollouts[condition.rollout ?? 0]?.region),

@@ -79,6 +79,21 @@ export const cases: Readonly<Record<string, Case>> = {
   "crashing worker": bad(({ kind }) => (kind === "job" ? crash : undefined), ["worker"]),
   "crashing web": bad(({ kind }) => (kind === "job" ? undefined : crash)),
   "dead link": withoutReports(true),
+  // Some pages fail on both releases and never recover. Then the release's own fault begins.
+  "broken save in a long outage": {
+    isBad: true,
+    shapes: all,
+    timings: ["soon", "late"],
+    begin(shop) {
+      const brokenAt = Date.now() + between(5 * minute, 15 * minute)
+      shop.trouble = (work, { isNew }) => {
+        if (work.kind === "page")
+          return work.record % 3 === 0 ? "Error: connect ECONNREFUSED 10.0.0.5:443" : undefined
+        return work.kind === "save" && isNew && Date.now() > brokenAt ? typeError : undefined
+      }
+      return 30 * minute
+    },
+  },
 
   "removed page": withoutReports(false),
   outage: passing(() => outage(() => true)),

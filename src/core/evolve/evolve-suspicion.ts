@@ -39,12 +39,14 @@ export function evolveSuspicion(rollout: Rollout, event: SuspicionEvent, { at, b
     case "repeat-ended": {
       const { repeat, ...others } = rollout
       const lastRepeat = { since: repeat?.since ?? at, endedAt: at }
-      return { ...others, lastRepeat, ...(event.outcome === "shared" && { sharedAt: at }) }
+      if (event.outcome !== "shared") return { ...others, lastRepeat }
+      const endpoints = repeat?.symptom.changes.map(({ endpoint }) => endpoint)
+      return withExcused({ ...others, lastRepeat, sharedAt: at }, endpoints)
     }
     case "harm-reported": {
-      const { cause, symptom } = event
+      const { cause, symptom, shared } = event
       return {
-        ...rest,
+        ...withExcused(rest, shared),
         suspicion: { symptom, since: at, step: "reported", cause, because, isShutDown: isShutDown(rollout) },
       }
     }
@@ -66,7 +68,13 @@ export function evolveSuspicion(rollout: Rollout, event: SuspicionEvent, { at, b
   }
 }
 
-function ended(rollout: Rollout, symptom: AnySymptom, isDismissed: boolean, at: Instant): Rollout {
+const withExcused = (rollout: Rollout, endpoints: readonly string[] | undefined): Rollout =>
+  endpoints
+    ? { ...rollout, excusedEndpoints: [...new Set([...(rollout.excusedEndpoints ?? []), ...endpoints])] }
+    : rollout
+
+function ended(before: Rollout, symptom: AnySymptom, isDismissed: boolean, at: Instant): Rollout {
+  const { excusedEndpoints: _, ...rollout } = before
   const { dismissed = [], dismissedChanges = [] } = rollout
   if (symptom.kind !== "usage" && isDismissed) return { ...rollout, dismissed: [...dismissed, symptom.kind] }
   if (symptom.kind !== "usage") return symptom.kind === "new-error" ? { ...rollout, clearedAt: at } : rollout

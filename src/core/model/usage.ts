@@ -26,6 +26,8 @@ export type Verification = {
   readonly tolerances: { readonly errorRate: number; readonly latencyMs: number }
   /** Intended changes, in the syntax of `accept`. */
   readonly accept: readonly string[]
+  /** Endpoints that fail on the previous release too. A failure elsewhere goes before theirs. */
+  readonly excused: readonly string[]
   /** Earlier uses belong to a suspicion that has ended. */
   readonly clearedAt: Instant
   /** Earlier failures may be the fault of an instance that has been replaced. Undefined while that is happening. */
@@ -123,6 +125,8 @@ export const isFailure = ({ changes }: Pick<UsageSymptom, "changes">): boolean =
 export type UsageEvidence = {
   /** `confirmed`: only the release is affected, and was affected again after the previous one had worked. */
   readonly result: "confirmed" | "shared" | "recovered" | "open"
+  /** The endpoints at which the previous release was affected too. */
+  readonly failedOnPrevious: readonly string[]
   /** One more success on the previous release would confirm it. */
   readonly lacksOnlySuccess: boolean
   /** The affected uses on each release. */

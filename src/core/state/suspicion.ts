@@ -66,6 +66,8 @@ export type SuspicionEvent =
       readonly rollout: RolloutNumber
       readonly cause: Cause
       readonly symptom: AnySymptom
+      /** The endpoints that have failed on the previous release too. */
+      readonly shared?: readonly string[]
     }
   /** The symptom has reached further clients or endpoints. */
   | { readonly type: "diversion-widened"; readonly rollout: RolloutNumber; readonly symptom: UsageSymptom }
@@ -104,6 +106,8 @@ export type Watched = {
   readonly repeatedReads?: readonly { readonly endpoint: string; readonly at: Instant }[] | undefined
   /** The latest round of repeats that has ended. */
   readonly lastRepeat?: { readonly since: Instant; readonly endedAt: Instant } | undefined
+  /** The endpoints that have failed on the previous release too, since the last suspicion ended. */
+  readonly excusedEndpoints?: readonly string[] | undefined
   /** When the previous release last failed a repeat. */
   readonly sharedAt?: Instant | undefined
 }

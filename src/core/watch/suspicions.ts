@@ -11,8 +11,9 @@ import { hasLostPassword } from "../state/passwords.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { type AnySymptom, type Cause, type Experiment, needsPrevious } from "../state/suspicion.ts"
 
-/** Suspicions of one release in one region that may lead to an experiment; later ones are only reported. */
+/** After this many experiments with a release in a region, one more may begin each hour, so that no fault stays live. */
 const maxExperiments = 4
+const limitedFor: Duration = 3_600_000
 
 /** No step of an experiment lasts longer, whatever it has shown by then. */
 export const maxStepDuration: Duration = 5 * 60_000
@@ -32,18 +33,24 @@ export const reportHarm = (
   draft: Draft,
   { number }: Rollout,
   symptom: AnySymptom,
-  { cause, because }: Attribution,
-): void => draft.conclude({ type: "harm-reported", rollout: number, cause, symptom }, because)
+  { because, ...attribution }: Attribution,
+): void => draft.conclude({ type: "harm-reported", rollout: number, ...attribution, symptom }, because)
 
 export const endSuspicion = (draft: Draft, { number }: Rollout, because: string): void =>
   draft.conclude({ type: "suspicion-ended", rollout: number }, because)
 
-export type Attribution = { readonly cause: Cause; readonly because: string }
+/** `shared`: the endpoints that have failed on the previous release too. */
+export type Attribution = {
+  readonly cause: Cause
+  readonly because: string
+  readonly shared?: readonly string[]
+}
 
 /** Why Immunity may not move traffic to the previous release by itself; undefined if it may. */
 export function obstacleToExperiment(draft: Draft, rollout: Rollout): string | undefined {
-  if ((rollout.experiments?.length ?? 0) >= maxExperiments)
-    return `the limit of ${maxExperiments} experiments per release has been reached`
+  const { experiments = [] } = rollout
+  if (experiments.length >= maxExperiments && draft.at < Math.max(...experiments) + limitedFor)
+    return `the release has had ${experiments.length} experiments, and the latest began less than an hour ago`
   return (
     draft.limits.killed ??
     serverFaultIn(draft, rollout.region) ??
@@ -89,14 +96,20 @@ export function attribute(
   finding: string,
 ): Attribution {
   const began = `${symptom.because}; ${finding}. It began at ${formatTime(symptom.since)}`
+  const shared = symptom.kind === "errors" && symptom.endpoint !== undefined && { shared: [symptom.endpoint] }
   const endedAt = releaseCommand?.endedAt
   if (endedAt === undefined)
     return {
+      ...shared,
       cause: "external",
       because: `${began}, and the rollout at ${formatTime(startedAt)} without a release command, so the cause is probably external`,
     }
   const command = `the release command ran from ${formatTime(startedAt)} to ${formatTime(endedAt)}`
   return symptom.since <= endedAt + migrationShowsWithin
     ? { cause: "migration", because: `${began}, and ${command}, so its migration is the likely cause` }
-    : { cause: "external", because: `${began}, well after ${command}, so the cause is probably external` }
+    : {
+        ...shared,
+        cause: "external",
+        because: `${began}, well after ${command}, so the cause is probably external`,
+      }
 }

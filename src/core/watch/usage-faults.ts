@@ -32,7 +32,14 @@ import {
   reportHarm,
   startExperiment,
 } from "./suspicions.ts"
-import { describeFailure, mayTakeOver, obstacleToUse, suspect, withoutWitness } from "./usage-suspicion.ts"
+import {
+  describeFailure,
+  isHiddenByOutage,
+  mayTakeOver,
+  obstacleToUse,
+  suspect,
+  withoutWitness,
+} from "./usage-suspicion.ts"
 import { verifiedIn } from "./verification.ts"
 
 /** Leaves time to act before the step's own limit, which ends the experiment. */
@@ -145,7 +152,8 @@ function followReport(
   { result, lastAffectedAt }: UsageEvidence,
   found: UsageSymptom | undefined,
 ): void {
-  if (found && isNews(found, symptom)) return suspect(draft, rollout, withWitness(found))
+  if (found && (isNews(found, symptom) || isHiddenByOutage(draft, rollout, found)))
+    return suspect(draft, rollout, withWitness(found))
   if (cause === "external" && draft.at - Math.max(since, lastAffectedAt) >= externalFor)
     return endSuspicion(draft, rollout, "no request has failed in this way for half an hour")
   // Further failures may decide it, or the obstacle may have gone.
@@ -213,7 +221,11 @@ function excuse(draft: Draft, rollout: Rollout, symptom: UsageSymptom, evidence:
     rollout,
     symptom,
     doubt === undefined
-      ? { cause: "external", because: `${shared}, so the cause is probably external` }
+      ? {
+          cause: "external",
+          shared: evidence.failedOnPrevious,
+          because: `${shared}, so the cause is probably external`,
+        }
       : { cause: "unknown", because: `${shared}, ${doubt}` },
   )
 }

@@ -7,6 +7,7 @@ import type { Rollout } from "../state/rollout.ts"
 import { beginTurns, obstacleToSwap } from "./in-turn.ts"
 import { obstacleToAction } from "./obstacles.ts"
 import { endSuspicion, reportHarm, startExperiment } from "./suspicions.ts"
+import { showsInHealth } from "./swap-health.ts"
 
 /** Begins the experiment about requests that no longer work, or reports why there is none. */
 export function suspect(draft: Draft, rollout: Rollout, symptom: UsageSymptom): void {
@@ -37,10 +38,11 @@ export function obstacleToUse(draft: Draft, rollout: Rollout, symptom: UsageSymp
 }
 
 /** Whether the previous release has failed a repeat lately. One fault causes no second swap, however long it lasts. */
-function hasSharedFailure(draft: Draft, rollout: Rollout, { since }: UsageSymptom): boolean {
+function hasSharedFailure(draft: Draft, rollout: Rollout, symptom: UsageSymptom): boolean {
   const { sharedAt } = rollout
   if (sharedAt === undefined) return false
-  const isSameFault = since <= sharedAt && servesInTurn(draft.state, rollout)
+  const isSameFault =
+    symptom.since <= sharedAt && isExcused(rollout, symptom) && servesInTurn(draft.state, rollout)
   return isSameFault || draft.at < sharedAt + thresholds.usage.afterSharedRepeat
 }
 
@@ -49,9 +51,10 @@ export function mayTakeOver(draft: Draft, rollout: Rollout, symptom: UsageSympto
   const { suspicion, phase } = rollout
   if (!suspicion) return true
   if (!isFailure(symptom)) return false
-  // An outage that one swap has shown causes no second one, whatever else fails in it.
+  // An outage that one experiment has shown causes no second one.
   const isOutage = suspicion.step === "reported" && suspicion.cause === "external"
-  if (isOutage && servesInTurn(draft.state, rollout)) return false
+  if (isOutage && isHiddenByOutage(draft, rollout, symptom)) return true
+  if (isOutage && (servesInTurn(draft.state, rollout) || isExcused(rollout, symptom))) return false
   const known = suspicion.symptom
   if (known.kind === "new-error") return suspicion.step !== "swap" && !obstacleToUse(draft, rollout, symptom)
   if (suspicion.step !== "reported") return false
@@ -59,6 +62,24 @@ export function mayTakeOver(draft: Draft, rollout: Rollout, symptom: UsageSympto
   if (phase.name !== "succeeded") return false
   if (known.kind !== "errors") return true
   return suspicion.cause === "unknown" && !known.isDown && !obstacleToUse(draft, rollout, symptom)
+}
+
+const isExcused = ({ excusedEndpoints = [] }: Rollout, { changes }: UsageSymptom): boolean =>
+  changes.some(({ endpoint }) => excusedEndpoints.includes(endpoint))
+
+/**
+ * Whether these failures need an experiment of their own, although an external cause has been reported. That must not
+ * hide a fault of the release for as long as it lasts, but most outages are over before it is worth another one.
+ */
+export function isHiddenByOutage(draft: Draft, rollout: Rollout, symptom: UsageSymptom): boolean {
+  const { suspicion, phase } = rollout
+  if (suspicion?.step !== "reported" || suspicion.cause !== "external" || phase.name !== "succeeded")
+    return false
+  const hasLasted = draft.at - suspicion.since >= thresholds.usage.afterSharedRepeat
+  const isElsewhere = isFailure(symptom) && !isExcused(rollout, symptom)
+  return (
+    hasLasted && isElsewhere && !showsInHealth(suspicion.symptom) && !obstacleToUse(draft, rollout, symptom)
+  )
 }
 
 /** For instance `POST /orders failed 7 times, and works on the previous release`. */

@@ -43,6 +43,7 @@ export function usageIn(app: Application, region: Region, now: Instant): RegionU
         signals: enabledSignals(policy.signals),
         tolerances: tolerancesOf(policy.metrics),
         accept: [...acceptedChanges(app, rollout), ...dismissedChanges],
+        excused: rollout.excusedEndpoints ?? [],
         clearedAt,
         freshSince: rollout.restartedAt === undefined ? 0 : webFreshSince(app, region, rollout, now),
         suspicion: suspicion && { since: suspicion.since, symptom: usageSuspicionOf(rollout)?.symptom },

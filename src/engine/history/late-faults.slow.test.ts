@@ -196,14 +196,14 @@ describe("an external problem after the rollout", () => {
     expect(service.run(10 * minute, () => service.weightOf("a1") === 0)).toBeLessThanOrEqual(20_000)
   })
 
-  it("causes at most four experiments", () => {
+  it("causes four experiments, and then one in each hour", () => {
     const service = afterRollout()
-    for (let i = 0; i < 8; i++)
+    for (let i = 0; i < 15; i++)
       for (const errors of [1, 0]) {
         service.behaviour = () => ({ errors })
         service.run(5 * minute)
       }
-    expect([outcomeOf(service), experimentsOf(service).length]).toEqual([promoted, 4])
+    expect([outcomeOf(service), experimentsOf(service).length]).toEqual([promoted, 5])
   })
 })
 

@@ -1,6 +1,7 @@
 import { sumOf } from "../../model/counts.ts"
 import { type Proportion, rateOf } from "../../model/proportion.ts"
 import { thresholds } from "../../model/thresholds.ts"
+import type { Duration } from "../../model/time.ts"
 import { isFailure, type UsageEvidence, type UsageSymptom, type Verification } from "../../model/usage.ts"
 import { responseRules } from "../../responses/rules.ts"
 import { excessLogE } from "../unpaired.ts"
@@ -9,6 +10,9 @@ import { type Observed, type ObservedUse, shownIn } from "./observations.ts"
 import type { UsageRecord } from "./usage-record.ts"
 
 const { usage } = thresholds
+
+/** A failure that was followed by a success marks an endpoint as flaky for this long. */
+const flakyFor: Duration = 15 * 60_000
 
 /** Compares both releases at the suspected endpoints. The uses that raised the suspicion are no evidence for it. */
 export function evidenceOn(
@@ -30,7 +34,10 @@ export function evidenceOn(
   // A dependency that has recovered also lets the previous release succeed, but the release then succeeds too.
   const workedAt = success?.at ?? Number.POSITIVE_INFINITY
   const returned = affected.filter(({ at }) => at > Math.max(workedAt, freshSince)).length
-  const alwaysFails = isFailure(symptom) && rateOf(shownIn(own.filter(({ at }) => at >= symptom.since))) === 1
+  // A flaky dependency also causes runs of failures, but usually has failed single requests before.
+  const earlier = affected.find(({ at }) => at > symptom.since - flakyFor)?.at ?? symptom.since
+  const failingSince = Math.min(earlier, symptom.since)
+  const alwaysFails = isFailure(symptom) && rateOf(shownIn(own.filter(({ at }) => at >= failingSince))) === 1
   const isConfirmedBy = (onPrevious: Proportion): boolean =>
     (alwaysFails && returned >= 1 && onPrevious.k === 0 && onPrevious.n >= usage.previousSuccesses) ||
     (returned >= 2 && isFarWorse(canary, onPrevious))
@@ -47,6 +54,12 @@ export function evidenceOn(
           : isShared
             ? "shared"
             : "open",
+    failedOnPrevious: [...endpoints].filter((endpoint) =>
+      observed.some(
+        (one) =>
+          one.endpoint === endpoint && one.observations.some((use) => use.isSimilar && older.includes(use)),
+      ),
+    ),
     lacksOnlySuccess: isConfirmedBy({ ...baseline, n: baseline.n + 1 }),
     release: canary,
     previous: baseline,

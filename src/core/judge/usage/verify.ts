@@ -70,7 +70,7 @@ export function verify(before: UsageRecord, region: RegionUsage, now: Instant): 
 }
 
 function verifyOne(before: UsageRecord, verification: Verification, now: Instant): Partial<Verified> {
-  const { rollout, isRollingOut, isJudged, isOver, suspicion } = verification
+  const { rollout, isRollingOut, isJudged, isOver, suspicion, excused } = verification
   const observed = observedIn(before, verification)
   const findings = findingsIn(before, verification, observed)
   const standings = new Map(
@@ -82,10 +82,15 @@ function verifyOne(before: UsageRecord, verification: Verification, now: Instant
   const record = isRollingOut ? before : withSettled(before, standings, verification)
   if (isOver) return { record: withoutRemoved(record, verification) }
   if (!isJudged) return { record }
+  const unexplained = findings.filter(
+    (finding) => isFailure(finding) && !finding.changes.some(({ endpoint }) => excused.includes(endpoint)),
+  )
   const assessment = {
     rollout,
     since: suspicion?.since,
-    symptom: symptomOf(findings, before, verification, now),
+    symptom:
+      (excused.length > 0 ? symptomOf(unexplained, before, verification, now) : undefined) ??
+      symptomOf(findings, before, verification, now),
     evidence: suspicion?.symptom && evidenceOn(suspicion.symptom, verification, observed, before),
     failedReads: failedReadsIn(before, verification, now),
     repeated: before.repeated,

@@ -277,9 +277,10 @@ function shift(
   }
   if (rollout.purpose === "restore") return succeed(draft, rollout, "the restored release has all traffic")
   if (phase.step === rollout.schedule.length - 1) {
+    const standby = rollout.strategy === "recreate" ? "" : " with the previous release on standby"
     draft.conclude(
       { type: "bake-started", rollout: rollout.number },
-      `the ${Math.round(step.weight * 100)}% step is complete; monitoring continues with the previous release on standby`,
+      `the ${Math.round(step.weight * 100)}% step is complete; monitoring continues${standby}`,
     )
     return
   }

@@ -123,11 +123,18 @@ function remarksOn(proposal: Proposal, draft: Draft, exploration: string): reado
     proposal.release !== undefined &&
       (policy.releaseCommand?.copy
         ? "Each migration is first tried on a copy of the data, and a snapshot from before it stays on the server for 7 days. To turn that off, remove release.copy."
-        : `Migrations get no trial and no snapshot, because ${draft.copiesData ? "there is no room for a second copy, or it serves no HTTP" : "only PostgreSQL and SQLite can be copied"}.`),
+        : `Migrations get no trial and no snapshot, because ${whyNoTrial(proposal, draft.copiesData)}.`),
     policy.explore && exploration,
     hosts.length > 1 && `Point ${hosts.join(" and ")} at the server.`,
     configuration.values.length > 0 &&
       policy.run.services?.length &&
       "Each region gets its own empty databases.",
   ].filter((text) => typeof text === "string")
+}
+
+function whyNoTrial({ hasSqlite }: Proposal, copiesData: boolean): string {
+  if (copiesData) return "there is no room for a second copy, or it serves no HTTP"
+  return hasSqlite === undefined
+    ? "they need PostgreSQL or SQLite, and only a trial run can find a SQLite file. If there is one, delete immunity.yaml and run immunity init again once the application starts"
+    : "only PostgreSQL and SQLite can be copied"
 }

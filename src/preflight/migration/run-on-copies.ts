@@ -3,7 +3,6 @@ import { chmod, readdir } from "node:fs/promises"
 import { join } from "node:path"
 import { hasMigrated } from "../../core/migration/bookkeeping.ts"
 import type { DatabaseChange, FileChange, LockTimes } from "../../core/migration/observation.ts"
-import { formatDuration } from "../../core/model/durations.ts"
 import { countOfNoun, listOf } from "../../core/model/format-numbers.ts"
 import type { AppName } from "../../core/model/ids.ts"
 import type { UnsafeStart } from "../../core/model/migration-trial.ts"
@@ -20,6 +19,7 @@ import { pathOf } from "../../data/services/programs.ts"
 import { familyOf } from "../throwaway/declared-services.ts"
 import type { ServerAccess } from "../throwaway/lend-artifact.ts"
 import { type Launch, Runner } from "../throwaway/runner/runner.ts"
+import { latestProgress, type Progress, whyStalled } from "./progress.ts"
 import { startPrevious } from "./start-previous.ts"
 
 export type RunOptions = ServerAccess & {
@@ -63,8 +63,6 @@ export type Run = {
 
 const sampleIntervalMs = 50
 const outputBytes = 64 * 1024
-/** A command that waits for a host on the network would otherwise use up its whole timeout. */
-const maxIdle: Duration = 120_000
 
 /** Runs `instance.run.start` in a throwaway environment, on copies of the databases and with the real secrets. */
 export async function runOnCopies(instance: InstanceSpec, options: RunOptions): Promise<Run> {
@@ -197,8 +195,8 @@ async function runAndSampleLocks(
 ): Promise<Pick<Run, "failure" | "locks">> {
   const longest = new Map<string, number>()
   let heldSince = new Map<string, number>()
-  let activeAt: number | undefined
-  const sample = async (): Promise<string | undefined> => {
+  let progress: Progress | undefined
+  const sample = async (cpuSeconds: number): Promise<string | undefined> => {
     const activities = await Promise.all(copies.map((copy) => copy.activity()))
     const now = performance.now()
     const held = new Map<string, number>()
@@ -208,8 +206,12 @@ async function runAndSampleLocks(
       longest.set(name, Math.max(longest.get(name) ?? 0, Math.round(now - since)))
     }
     heldSince = held
-    if (activeAt === undefined || activities.some(({ isActive }) => isActive)) activeAt = now
-    return now - activeAt > maxIdle ? `did not use a database for ${formatDuration(maxIdle)}` : undefined
+    progress = latestProgress(
+      progress,
+      { at: now, cpuSeconds },
+      activities.some(({ isActive }) => isActive),
+    )
+    return whyStalled(progress, now)
   }
   const failure = await runner.task(task, { timeout, watch: { every: sampleIntervalMs, sample } })
   return { failure, locks: Object.fromEntries(longest) }

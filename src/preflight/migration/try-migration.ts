@@ -141,7 +141,8 @@ async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<
   const file = await context.snapshots.keepOutput(app, job.instance.region, result.output)
   const failure = `(${clause ?? result.failure}; its output is in ${file} on server ${job.server})`
   const reference = !isCausedByRows && job.reference
-  if (reference) report("It failed. Trying the previous release command, to see whether the copy is at fault")
+  if (reference)
+    report(`The command ${result.failure}. Trying the previous one, to see whether the copy is at fault`)
   const isAtFault =
     isCausedByRows ||
     (reference && (await run({ ...job.instance, ...reference }, () => "schema")).failure === undefined)

@@ -19,7 +19,10 @@ export type Launch = Pick<InstanceSpec, "id" | "region" | "digest" | "run"> &
 type TaskOptions = {
   readonly timeout: Duration
   /** `sample` is called at this interval while the task runs. It ends the task by returning a reason. */
-  readonly watch?: { readonly every: Duration; readonly sample: () => Promise<string | undefined> }
+  readonly watch?: {
+    readonly every: Duration
+    readonly sample: (cpuSeconds: number) => Promise<string | undefined>
+  }
 }
 
 type StartOptions = {
@@ -57,8 +60,8 @@ export class Runner {
   async task(launch: Launch, { timeout, watch }: TaskOptions): Promise<string | undefined> {
     await this.#launch({ ...launch, task: true })
     for (const deadline = performance.now() + timeout; ; await this.#sleep(watch?.every ?? pollInterval)) {
-      const reason = await watch?.sample()
-      const exit = (await this.#find(launch.id))?.exit
+      const { exit, cpuSeconds = 0 } = (await this.#find(launch.id)) ?? {}
+      const reason = await watch?.sample(cpuSeconds)
       if (exit) return exit.code === 0 ? undefined : exit.because
       if (reason === undefined && performance.now() < deadline) continue
       await this.stop(launch.id, 0)

@@ -31,7 +31,8 @@ type Watched = {
   isReading?: boolean
 }
 
-const longestRescue = 600_000
+/** The engine compares every file of the image, which takes minutes for a large one on a busy server. */
+const longestNeededReading = 600_000
 const removalRetry = 10_000
 
 /** Looks for users' files in the private layers of instances, and copies them before a layer is removed. */
@@ -127,7 +128,7 @@ export class LayerWatch {
 
   /** Rejects while the layer cannot be read, so that it is not removed unseen. */
   async rescue(id: string): Promise<void> {
-    const signal = AbortSignal.timeout(longestRescue)
+    const signal = AbortSignal.timeout(longestNeededReading)
     const { containers, rescued } = this.#parts
     const source = await this.#sourceOf(id, signal)
     if (!source) return
@@ -144,7 +145,7 @@ export class LayerWatch {
 
   /** Undefined if the container is gone. */
   async read(id: string): Promise<LayerReading | undefined> {
-    const signal = AbortSignal.timeout(longestLayerReading)
+    const signal = AbortSignal.timeout(longestNeededReading)
     const source = await this.#sourceOf(id, signal)
     return source && readLayer(this.#parts.containers, source, signal)
   }

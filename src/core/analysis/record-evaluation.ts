@@ -1,6 +1,7 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { enabledSignals } from "../model/signals.ts"
+import { isSuccessPostponed } from "../rollout/advance.ts"
 import type { Window } from "../state/rollout.ts"
 import { type Decision, type Evaluation, endsEarly, enoughEvidence, requiredTime } from "../state/rollout.ts"
 import type { Check } from "./check.ts"
@@ -63,6 +64,13 @@ function endsWindow(draft: Draft, { rollout, window, fact }: Check, { decision, 
   if (!isDue || fact.observed <= (window?.observed ?? 0)) return false
   // A change of the rule is recorded anyway, and an approval would be voided twice a second.
   if (decision.rule === enoughEvidence && rollout.phase.name === "holding") return false
+  if (
+    fact.stage === "baking" &&
+    decision.autonomy === "auto" &&
+    decision.action === "advance" &&
+    isSuccessPostponed(draft, rollout)
+  )
+    return false
   const wasOver = window !== undefined && window.observed >= requiredTime(window, false)
   return !wasOver || (decision.action === "advance" && !blockerOf(draft, "advance", rollout))
 }

@@ -80,6 +80,18 @@ const reasonForSuccess = ({ at }: Draft, rollout: Rollout): string =>
     ? `promoted after ${formatDuration(at - (rollout.startedAt ?? at))}${describeEvidence(rollout)}`
     : "the bake is complete"
 
+/** Whether a rollout whose bake is over still waits for its workers, or for the end of a fault. */
+export function isSuccessPostponed(draft: Draft, rollout: Rollout): boolean {
+  const region = draft.region(rollout.region)
+  return (
+    !region ||
+    !workersAreReady(rollout, region) ||
+    hasUnsteadyWorker(rollout, draft.at) ||
+    hasUnwatchedWorker(draft, rollout, region) ||
+    hasOpenFault(draft, rollout)
+  )
+}
+
 /**
  * Succeeds only while the release has all its traffic; failing instances may have lost their traffic just
  * now.
@@ -90,10 +102,8 @@ function succeed(draft: Draft, rollout: Rollout, because: string): void {
   const targets = region ? (targetWeights(draft.state, region)[rollout.number] ?? 0) : 0
   const all = lastWeight(rollout.schedule) * 100
   if (Math.min(observed, targets) < all - 0.01 || !region || !agreed(region)) return
-  if (!live(rollout, region).some(({ state }) => state === "ready") || !workersAreReady(rollout, region))
+  if (!live(rollout, region).some(({ state }) => state === "ready") || isSuccessPostponed(draft, rollout))
     return
-  if (hasUnsteadyWorker(rollout, draft.at) || hasUnwatchedWorker(draft, rollout, region)) return
-  if (hasOpenFault(draft, rollout)) return
   const before = addressesOf(draft.state, region)
   reportDataLeftBehind(draft, rollout)
   draft.conclude({ type: "rollout-succeeded", rollout: rollout.number }, because)

@@ -48,6 +48,10 @@ describe("background processes", () => {
       world.evaluate([verdict("ok", true)])
     }
     expect(newest(world, "prod").phase.name).toBe("baking")
+    // Checks happen twice a second, and must not fill the journal during the wait.
+    expect([600_500, 601_000].flatMap((observed) => world.evaluate([verdict("ok", true)], observed))).toEqual(
+      [],
+    )
     world.limits = { workingFor: () => workingFor }
     world.turn(later)
     world.evaluate([verdict("ok", true)])

@@ -9,7 +9,12 @@ import { type Program, VirtualProcess } from "./virtual/process.ts"
 /** The program that a start command runs in the release of a commit. */
 export type ProgramOf = (commit: string, command: string) => Program
 
-type Instance = { readonly process: VirtualProcess; readonly port: number; readonly startedAt: number }
+type Instance = {
+  readonly process: VirtualProcess
+  readonly port: number
+  readonly startedAt: number
+  readonly readyAt: number
+}
 
 const server = "local"
 const done = { kind: "done" } as const
@@ -27,9 +32,11 @@ export function startAgent(app: string, programOf: ProgramOf, routerTickMs?: num
   function launch({ digest, run }: InstanceSpec): Instance {
     const [process, port] = [new VirtualProcess(), nextPort++]
     process.onExit(() => changes.notify())
-    process.after(startMs, () => changes.notify())
-    process.start(programOf(commitOf(digest), String(run.start)), { PORT: String(port) })
-    return { process, port, startedAt: Date.now() }
+    const program = programOf(commitOf(digest), String(run.start))
+    const delay = program.startMs ?? startMs
+    process.after(delay, () => changes.notify())
+    process.start(program, { PORT: String(port) })
+    return { process, port, startedAt: Date.now(), readyAt: Date.now() + delay }
   }
 
   function runJob(job: JobSpec): void {
@@ -104,14 +111,14 @@ const digestOf = (commit: string): `sha256:${string}` => `sha256:${commit.padEnd
 
 const commitOf = (digest: string): string => digest.slice("sha256:".length).slice(0, 40)
 
-function describe(app: string, id: string, { process, port, startedAt }: Instance): AgentInstance {
+function describe(app: string, id: string, { process, port, startedAt, readyAt }: Instance): AgentInstance {
   const { exitCode: code, memory, cpuSeconds, openFiles, connections, log } = process
   const common = { id, app, address: `127.0.0.1:${port}`, startedAt, differences: [], probe: undefined }
   if (code !== undefined) {
     const exit = { code, signal: undefined, because: `exited with code ${code}` }
     return { ...common, state: "ended", exit, memory: undefined }
   }
-  const state = Date.now() - startedAt >= startMs ? "ready" : "starting"
+  const state = Date.now() >= readyAt ? "ready" : "starting"
   return {
     ...common,
     state,

@@ -30,6 +30,14 @@ it("keeps a good release through outside trouble, and discards none of its new j
   expect(rows.filter((row) => "error" in row || row.isStopped || row.discardedJobs > 0)).toEqual([])
 }, 900_000)
 
+it("keeps a good release if a flaky dependency happens to fail it several times in a row", async () => {
+  const tasks = [1030, 2002].map(
+    (seed): Task => ({ name: "flaky dependency", shape: "web", timing: "soon", users: 3, seed }),
+  )
+  const rows = await runInWorkers<Row>(worker, tasks, 1, () => undefined)
+  expect(rows).toMatchObject([{ isStopped: false }, { isStopped: false }])
+}, 900_000)
+
 it("keeps a good release if a scanner pauses during the swap, while users succeed", async () => {
   const task: Task = { name: "scanner", shape: "one-copy", timing: "during", users: 3, seed: 1009 }
   const rows = await runInWorkers<Row>(worker, [task], 1, () => undefined)

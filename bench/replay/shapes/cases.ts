@@ -55,6 +55,8 @@ const passing = (troubleOf: (shop: Shop) => Trouble, only: readonly Shape[] = al
   },
 })
 
+const failingJobs = bad(({ kind }) => (kind === "job" ? typeError : undefined), ["worker"])
+
 const withoutReports = (isLinked: boolean): Case => ({
   isBad: isLinked,
   shapes: all,
@@ -75,7 +77,14 @@ function outage(fails: (runner: Runner) => boolean, kinds = ["page", "save", "al
 export const cases: Readonly<Record<string, Case>> = {
   "broken save": bad(({ kind }) => (kind === "save" ? typeError : undefined)),
   "one page in five": bad((work) => (work.kind === "page" && work.record % 5 === 0 ? typeError : undefined)),
-  "failing jobs": bad(({ kind }) => (kind === "job" ? typeError : undefined), ["worker"]),
+  "failing jobs": failingJobs,
+  "a slow worker's jobs": {
+    ...failingJobs,
+    begin(shop) {
+      shop.workerStartMs = 4.5 * minute
+      return failingJobs.begin(shop)
+    },
+  },
   "crashing worker": bad(({ kind }) => (kind === "job" ? crash : undefined), ["worker"]),
   "crashing web": bad(({ kind }) => (kind === "job" ? undefined : crash)),
   "dead link": withoutReports(true),

@@ -31,6 +31,8 @@ export class Shop {
   newJobType: string | undefined
   /** Whether the new release has the page of reports, and whether its menu links to it. */
   reports = { exists: true, isLinked: true }
+  /** The time in which a worker starts, if that is slow. */
+  workerStartMs: number | undefined
   failedJobs = 0
   discardedJobs = 0
   /** The requests that the router has repeated. */
@@ -38,12 +40,17 @@ export class Shop {
   readonly #queue: Job[] = []
 
   programOf(isNew: boolean, command: string): Program {
+    const isWorker = command.includes("worker")
+    const startMs = isWorker ? this.workerStartMs : undefined
     return {
       files,
-      entry: command.includes("worker") ? "worker.js" : "server.js",
+      entry: isWorker ? "worker.js" : "server.js",
+      startMs,
       imports: (process) => {
         const runner = { isNew, startedAt: Date.now(), process }
-        return { "./shop.js": { handle: this.#handler(runner), work: () => this.#work(runner) } }
+        const work = (): void =>
+          startMs ? process.after(startMs, () => this.#work(runner)) : this.#work(runner)
+        return { "./shop.js": { handle: this.#handler(runner), work } }
       },
     }
   }

@@ -7,6 +7,8 @@ export type Program = {
   readonly files: Files
   readonly entry: string
   readonly args?: readonly string[]
+  /** The time until its instance is healthy, if that is longer than usual. */
+  readonly startMs?: number | undefined
   /** Replaces further imports, such as the driver of a database. */
   readonly imports?: (owner: VirtualProcess) => Environment["imports"]
 }

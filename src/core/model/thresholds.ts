@@ -287,7 +287,7 @@ export const thresholdTable = {
       5,
       "requests",
       "Successes on the previous release after which one failure on a fresh instance confirms it",
-      "It applies only if the release has failed every such request, and the previous one none.",
+      "It applies only if the release has failed every such request, and the previous one none. If the request has worked on the release before, the previous one gets up to twice as many.",
     ),
     repeatedReads: threshold(
       20,

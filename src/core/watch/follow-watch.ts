@@ -1,12 +1,13 @@
 import type { Draft } from "../evolve/draft.ts"
 import type { Symptom } from "../model/symptom.ts"
-import type { Instant } from "../model/time.ts"
+import type { Duration, Instant } from "../model/time.ts"
 import { isFailure } from "../model/usage.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Fact } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { isHeldForOutage, type Rollout } from "../state/rollout.ts"
 import {
+  isAboutWorker,
   isExperimenting,
   isSwapped,
   type Suspicion,
@@ -20,6 +21,7 @@ import { repeatTime } from "./repeats.ts"
 import { carryOn, handleSharedHarm } from "./shared-harm.ts"
 import {
   endSuspicion,
+  isPreviousRunning,
   maxStepDuration,
   obstacleToContinue,
   reportHarm,
@@ -27,6 +29,9 @@ import {
 } from "./suspicions.ts"
 import { limitUsageSuspicion } from "./usage-faults.ts"
 import { verifiedUntil, watchedIn, watchedUntil } from "./watch.ts"
+
+/** One worker must have stopped before the next one starts, which can take minutes of a step. */
+const maxWorkerStep: Duration = 2 * maxStepDuration
 
 export type AssessedFact = Extract<Fact, { type: "assessed" }>
 
@@ -92,7 +97,9 @@ function limitExperiment(
   // Jobs may be rare, so a running worker is given as long as its errors were apart.
   const awaitsJobs =
     symptom.kind === "new-error" && step !== "swap" && testedSince(draft.state, region, rollout)
-  if (draft.at < since + maxStepDuration || awaitsJobs) return
+  const isServed = step !== "swap" || isPreviousRunning(draft, rollout)
+  const limit = isAboutWorker(symptom) && isServed ? maxWorkerStep : maxStepDuration
+  if (draft.at < since + limit || awaitsJobs) return
   if (isWithdrawing(step)) return carryOn(draft, rollout, "the experiment was inconclusive")
   const because = `${symptom.because}. The comparison with the previous release was inconclusive`
   reportHarm(draft, rollout, symptom, { cause: "unknown", because })
@@ -113,6 +120,9 @@ const isWithdrawing = (step: Suspicion["step"]): boolean =>
 export const suspicionTimes = (app: Application, region: Region): readonly Instant[] =>
   [stableIn(app, region), activeIn(app, region)].flatMap((rollout) => [
     ...(rollout?.repeat ? [rollout.repeat.since + repeatTime] : []),
+    ...(rollout?.suspicion && isAboutWorker(rollout.suspicion.symptom)
+      ? [rollout.suspicion.since + maxWorkerStep]
+      : []),
     ...(rollout?.suspicion
       ? [rollout.suspicion.since + maxStepDuration, watchedUntil(rollout) ?? 0, verifiedUntil(rollout) ?? 0]
       : []),

@@ -113,7 +113,8 @@ function followPrevious(
   found: UsageSymptom | undefined,
 ): void {
   const worked = evidence.previous.n - evidence.previous.k
-  const isOver = worked >= successesFor(symptom) || (worked > 0 && draft.at - since >= diversionTime)
+  const isOver =
+    worked >= successesFor(symptom, evidence) || (worked > 0 && draft.at - since >= diversionTime)
   // Uses of an earlier step do not end this one, which helps the clients that have failed since.
   const hasHelped = evidence.lastDivertedAt > since
   if (isOver && hasHelped && step === "swap") return recheck(draft, rollout, symptom)
@@ -125,9 +126,15 @@ function followPrevious(
   widen(draft, rollout, symptom, evidence, found)
 }
 
-/** Nobody signs in twice, and a change is never confirmed by a single request. */
-const successesFor = (symptom: UsageSymptom): number =>
-  isFailure(symptom) && !isSignIn(symptom) ? thresholds.usage.previousSuccesses : thresholds.usage.verified
+/**
+ * Nobody signs in twice, and a change is never confirmed by a single request. A fault that began while the release was
+ * working is more often a flaky dependency, which needs more requests to show on the previous release too.
+ */
+function successesFor(symptom: UsageSymptom, { hasWorked }: UsageEvidence): number {
+  const { verified, previousSuccesses } = thresholds.usage
+  if (!isFailure(symptom) || isSignIn(symptom)) return verified
+  return hasWorked ? 2 * previousSuccesses : previousSuccesses
+}
 
 /** The release has failed again. If that is no proof yet for lack of successes, the previous one gets the requests. */
 function followRelease(

@@ -45,20 +45,27 @@ export function handleWorkerErrors(draft: Draft, assessment: WorkerAssessment): 
   const { suspicion } = rollout
   if (since !== suspicion?.since || !hasFreeTraffic(rollout)) return
   const own = readings.filter(({ pool }) => pool === rollout.number)
+  const mayExperiment = (): boolean =>
+    (obstacleToAction(draft, rollout) ?? obstacleToSwap(draft, rollout, symptom)) === undefined &&
+    latestServing(draft.state, region) === rollout
   if (suspicion?.symptom.kind !== "new-error") {
     const isFree = !suspicion || (suspicion.step === "reported" && suspicion.cause === "unknown")
     const isLasting = own.length > 1 && linesIn(own) >= limits.beforeRestart && !isSilent(own, 0, draft.at)
-    const obstacle = obstacleToAction(draft, rollout) ?? obstacleToSwap(draft, rollout, symptom)
-    if (isFree && isLasting && obstacle === undefined && latestServing(draft.state, region) === rollout)
-      beginTurns(draft, rollout, symptom)
+    if (isFree && isLasting && mayExperiment()) beginTurns(draft, rollout, symptom)
     return
   }
   if (isAccepted(acceptedChanges(draft.state, rollout), { endpoint: "", path: `log ${symptom.signature}` }))
     return endSuspicion(draft, rollout, "the error was accepted")
   const from = testedSince(draft.state, region, rollout)
   if (from === undefined) return
-  if (suspicion.step === "reported")
-    return isSilent(own, from, draft.at) ? endSuspicion(draft, rollout, "the error has stopped") : undefined
+  if (suspicion.step === "reported") {
+    if (isSilent(own, from, draft.at)) return endSuspicion(draft, rollout, "the error has stopped")
+    // An experiment that was abandoned or ran out of time is repeated if the error goes on.
+    const goesOn = linesIn(own.filter(({ at }) => at > from)) >= limits.beforeRestart
+    return suspicion.cause === "unknown" && goesOn && mayExperiment()
+      ? beginTurns(draft, rollout, symptom)
+      : undefined
+  }
   const seen = seenIn(suspicion.step, assessment, from, draft.at)
   if (seen) followTurn(draft, rollout, suspicion.step, symptom, seen)
 }

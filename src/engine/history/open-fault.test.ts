@@ -93,3 +93,17 @@ describe("after a hotfix, the previous release never runs", () => {
     expect(running(service.world)).not.toContain("web a1")
   })
 })
+
+it("takes the redirect of a user who was signed out for no success of a broken save", () => {
+  const service = new UsedService()
+  service.deploy("a1", usagePolicy())
+  service.use(8, team, [save])
+  service.deploy("b2", usagePolicy())
+  service.respond = (commit) => (commit === "b2" ? 500 : 200)
+  service.use(3, [1, 2], [save])
+  service.use(1, [2], [save])
+  expect(service.story).toEqual(["diversion", "recheck"])
+  service.respond = (_commit, _endpoint, client) => (client === 1 ? 302 : 500)
+  service.use(1, [1, 2], [save])
+  expect(service.story).toEqual(["diversion", "recheck", "rollback"])
+})

@@ -3,11 +3,12 @@ import { type Proportion, rateOf } from "../../model/proportion.ts"
 import { thresholds } from "../../model/thresholds.ts"
 import type { Duration } from "../../model/time.ts"
 import { isFailure, type UsageEvidence, type UsageSymptom, type Verification } from "../../model/usage.ts"
-import { responseRules } from "../../responses/rules.ts"
+import { redirects } from "../../responses/outcomes.ts"
+import { count, responseRules } from "../../responses/rules.ts"
 import { excessLogE } from "../unpaired.ts"
 import { hasSucceeded } from "./behaviour.ts"
 import { type Observed, type ObservedUse, shownIn } from "./observations.ts"
-import type { UsageRecord } from "./usage-record.ts"
+import type { Behaviour, UsageRecord } from "./usage-record.ts"
 
 const { usage } = thresholds
 
@@ -92,11 +93,15 @@ function observationsOf(
           rule.onCanary(change.state) &&
           rule.variant(change.state) === change.variant,
       )
-      return same?.observations ?? []
+      return same?.observations.filter((one) => one.isSimilar || hasWorked(one, same.record)) ?? []
     })
-    .filter((one) => (clients.length > 1 || isAmong(clients, one)) && (one.isSimilar || hasSucceeded(one)))
+    .filter((one) => clients.length > 1 || isAmong(clients, one))
     .sort((a, b) => a.at - b.at)
 }
+
+/** A restart may end a user's session, and the endpoint then redirects the request without doing its work. */
+const hasWorked = (use: ObservedUse, { counts }: Behaviour): boolean =>
+  hasSucceeded(use) && (!use.states.some(redirects) || count(counts, redirects) > 0)
 
 const isAmong = (clients: readonly number[], { client, origin }: ObservedUse): boolean =>
   clients.includes(client) || clients.includes(origin)

@@ -39,7 +39,11 @@ export const suites: Menu = {
   ...folder("service", "Restarts of control plane, agent and router under load"),
   ...folder("keep-alive", "A million POST requests to servers with short keep-alive timeouts", "apps"),
   ...folder("small-server", "Five releases with PostgreSQL under a memory limit of 1 GB", "apps"),
-  ...folder("compose", "Tabs in Chromium during a release of a front end and its API, on Docker", "tests"),
+  ...folder(
+    "compose",
+    "A front end and its API on Docker: open tabs, and the rollback of each fault",
+    "tests",
+  ),
   ...folder("hosts", "Rollouts under load while one of three machines is cut off"),
   kubernetes: projects(["kubernetes", "cluster"], "The provider and the chart on real nodes", "kubernetes"),
   ...folder("aws", "Rollouts and faults on an emulator of AWS that enforces the IAM policy", "aws"),

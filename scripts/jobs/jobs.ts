@@ -39,7 +39,7 @@ const divided: Readonly<Record<string, readonly string[]>> = {
   "test/replay/replay.suite.test.ts": parts(6),
   "test/e2e/services.system.test.ts": parts(2),
   "test/compose/kills.system.test.ts": parts(3),
-  "test/compose/shapes.suite.test.ts": parts(6),
+  "test/compose/shapes.suite.test.ts": parts(8),
 }
 
 /** By file, by suite, or by the end of a file's name. Any other job occupies one worker. */

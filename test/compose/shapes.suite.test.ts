@@ -21,7 +21,9 @@ const during = "during the rollout"
 const late = "after the previous release has stopped"
 
 const cases: readonly { readonly fault: Fault; readonly when: string }[] = [
+  { fault: "save", when: during },
   { fault: "save", when: late },
+  { fault: "one page in five", when: during },
   { fault: "one page in five", when: late },
   { fault: "jobs", when: late },
   { fault: "API crash", when: during },

@@ -104,7 +104,7 @@ export type UsageSymptom = {
   /** The gravest comes first. */
   readonly changes: readonly UsageChange[]
   readonly clients: readonly ClientId[]
-  /** One of `clients` that an experiment leaves on the release for now, because the others may not ask again. */
+  /** One of `clients` that an experiment keeps on the release at first, because the others may not ask again. */
   readonly witness?: ClientId | undefined
   readonly rate: number
   /** The release from which the record is. */

@@ -1,11 +1,10 @@
 import type { Draft } from "../evolve/draft.ts"
 import { latestServing } from "../instances/traffic.ts"
 import { buildOf, type Configuration, sameValues, withRotatedSecrets } from "../model/configuration.ts"
-import type { RolloutNumber } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
 import { needsApproval } from "../releases/gate.ts"
-import { originOf, retainedRollouts } from "../releases/rollback-target.ts"
+import { retainedRollouts } from "../releases/rollback-target.ts"
 import { adoptConfiguration, withCurrentConfiguration } from "../releases/selection.ts"
 import type { Application, Region, Release } from "../state/application.ts"
 import { headRelease } from "../state/newest-release.ts"
@@ -29,8 +28,6 @@ type Destination = {
   readonly release: Release
   /** The earlier rollout of its code. */
   readonly rollout: Rollout
-  /** Its place in that region's history. */
-  readonly origin: RolloutNumber
 }
 
 /**
@@ -48,7 +45,7 @@ export function destinationIn(
   const stored = rollout && draft.state.releases[rollout.release]
   if (!stored) return undefined
   const release = withServingValues(draft, region, stored, selected, kept)
-  return { region, release, rollout, origin: originOf(rollout) }
+  return { region, release, rollout }
 }
 
 function rolloutToRestore(

@@ -10,6 +10,7 @@ import {
   commandToUndoValues,
   defaultTarget,
   namedTarget,
+  originOf,
   pendingRollback,
   previousCodeIn,
   previousIn,
@@ -179,7 +180,8 @@ function restore(
     if (state.quarantine[release]) draft.add({ type: "quarantine-lifted", release, reason }, reason)
   adoptConfiguration(draft, selected.configuration, because)
   select(draft, selected, reason)
-  for (const { region, release, origin } of moves) {
+  for (const { region, release, rollout: earlier } of moves) {
+    const origin = originOf(earlier)
     const serving = stableIn(state, region)
     const change = serving?.release === release.id ? {} : { restore: { release: release.id, origin, reason } }
     draft.add({ type: "restore-requested", region: region.name, ...change }, because)

@@ -60,7 +60,7 @@ export function handleWorkerErrors(draft: Draft, assessment: WorkerAssessment): 
   if (from === undefined) return
   if (suspicion.step === "reported") {
     if (isSilent(own, from, draft.at)) return endSuspicion(draft, rollout, "the error has stopped")
-    // An experiment that was abandoned or ran out of time is repeated if the error goes on.
+    // Repeat an abandoned or timed-out experiment if the worker keeps logging the error.
     const goesOn = linesIn(own.filter(({ at }) => at > from)) >= limits.beforeRestart
     return suspicion.cause === "unknown" && goesOn && mayExperiment()
       ? beginTurns(draft, rollout, symptom)

@@ -5,9 +5,10 @@ import { Draft } from "../evolve/draft.ts"
 import { whyPreviousCannotStart } from "../instances/kept-pools.ts"
 import type { UnsafeStart } from "../model/migration-trial.ts"
 import type { Policy } from "../model/policy.ts"
-import { prod, tried, trying } from "../rollout/migration.fixture.ts"
+import { emptied, prod, tried, trying } from "../rollout/migration.fixture.ts"
 import { obstacleToRestore, rollBack } from "../rollout/rollback.ts"
 import type { JobOutcome } from "../state/input.ts"
+import { mayLoseValues } from "../state/unsafe-start.ts"
 import { restart } from "../watch/fresh-instances.ts"
 import { obstacleToSwap } from "../watch/in-turn.ts"
 import { whyUnsafeToStart } from "./unsafe-start.ts"
@@ -135,6 +136,16 @@ it("refuses a rollback by hand whose start would drop what users have saved, unt
   rollBack()
   wait(1_000)
   expect(live()).toBe("a1")
+})
+
+it("protects the schema of a release without traffic only if its migration may have moved values there", () => {
+  const mayLose = (outcome: JobOutcome) => {
+    const { world, end, latest } = trying()
+    end(outcome)
+    expect(latest().hadTraffic).toBeFalsy()
+    return mayLoseValues(world.state, { kind: "changes-schema", after: latest() })
+  }
+  expect([mayLose(tried("compatible")), mayLose(tried("incompatible", emptied))]).toEqual([false, true])
 })
 
 it("remembers the hazard when the fix has nothing left to migrate", () => {

@@ -29,7 +29,7 @@ export const whyNoWayBack = (app: Application, rollout: Rollout): string | undef
 /**
  * Whether a pool gets no new instance of a process type, because of a later migration. A pool that serves may try a
  * start that only fails. It may change the schema during an override, or if the region would otherwise be down and no
- * user has saved anything in that schema.
+ * value can be lost.
  */
 export function withholdsStart(
   app: Application,

@@ -7,12 +7,15 @@ import type { Rollout } from "./rollout.ts"
 /** `after`: the rollout whose migration has made it so. */
 export type StartHazard = { readonly kind: UnsafeStart; readonly after: Rollout }
 
-/** Whether the start would change a schema in which users may have saved something. */
-export const mayLoseValues = ({ rollouts }: Application, { kind, after }: StartHazard): boolean =>
-  kind === "changes-schema" &&
-  Object.values(rollouts).some(
+/** Whether the start would change a schema that may hold the only copy of a value: saved by a user, or moved there. */
+export function mayLoseValues({ rollouts }: Application, { kind, after }: StartHazard): boolean {
+  const result = after.migrationTrial?.result
+  const mayHaveMoved = result?.kind === "tried" && result.findings.some(({ rule }) => rule === "data")
+  const wasUsed = Object.values(rollouts).some(
     ({ number, region, hadTraffic }) => hadTraffic && region === after.region && number >= after.number,
   )
+  return kind === "changes-schema" && (wasUsed || mayHaveMoved)
+}
 
 /** What trials have shown a release to do if it is started on the present data of its region; undefined if no harm. */
 export function startHazardOf(app: Application, older: Rollout | undefined): StartHazard | undefined {
